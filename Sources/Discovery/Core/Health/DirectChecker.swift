@@ -42,6 +42,7 @@ struct DirectChecker {
         let machine: UInt64
         /// The hash of host and port.
         let target: UInt64
+        var borrowsFile = false
     }
 
     /// How much later than the client's own node this one may hear of a renewal.
@@ -66,6 +67,8 @@ struct DirectChecker {
     private var probeRule: ProbeRule?
     private let ceiling: TimeSpan
     private let sockets: (reserved: Int, borrowedMax: Int)
+    /// A run borrows only while all reserved files are in use.
+    private var reservedInUse = 0
     /// The machines whose last run has timed out. Their other instances probably share that fate.
     private var silentMachines: Set<UInt64> = []
 
@@ -221,7 +224,7 @@ struct DirectChecker {
     mutating func beginRuns(_ table: borrowing CheckTable, work: Int, in step: inout Step) {
         let now = step.now
         for _ in 0..<work {
-            guard let (run, lane) = queue.pop(at: now) else { return }
+            guard case (var run, let lane)? = queue.pop(at: now) else { return }
             guard serials[run.index] == run.serial else { continue }
             if lane == .high, silentMachines.contains(run.machine) {
                 queue.append(run, to: .normal)
@@ -236,13 +239,15 @@ struct DirectChecker {
             let entry = table[run.index]
             let check = entry.checks[run.check]
             queue.charge(check.usesTLS ? ProbeLimits.tlsCost : 1, to: lane)
+            run.borrowsFile = reservedInUse == sockets.reserved
+            if !run.borrowsFile { reservedInUse += 1 }
             step.effects.append(
                 .check(
                     CheckRun(
                         id: queue.begin(run, target: run.target), app: entry.key.app, check: check,
                         source: entry.source.address(at: table.origin),
                         headers: entry.headers.filter { $0.check == run.check },
-                        borrowsFile: queue.sockets > sockets.reserved)))
+                        borrowsFile: run.borrowsFile)))
         }
     }
 
@@ -251,7 +256,13 @@ struct DirectChecker {
         _ id: UInt64, _ result: CheckRun.Result, _ table: borrowing CheckTable,
         listeningSince: Instant, in step: inout Step
     ) -> Result? {
-        guard let run = queue.end(id), serials[run.index] == run.serial else { return nil }
+        guard let run = queue.end(id) else { return nil }
+        if !run.borrowsFile { reservedInUse -= 1 }
+        guard serials[run.index] == run.serial else { return nil }
+        if result == .interrupted {
+            schedule(run.index, run.check, at: step.now, now: step.now)
+            return nil
+        }
         let (entry, began) = (table[run.index], progress[run.index][run.check].due)
         // A pause of this node spoils a time-out. Any other result counts unless it is outdated.
         if step.input.age > .zero, began < listeningSince,

@@ -14,6 +14,8 @@ package struct CheckRun: Sendable {
         case silent(String)
         /// The check was not made, and says nothing of the instance.
         case skipped(String)
+        /// Clients need the file that the run has borrowed. The run does not count, and is redone.
+        case interrupted
     }
 
     package var id: UInt64
@@ -37,13 +39,13 @@ extension CheckRun.Result {
         case .status(429), .inconclusive: .warned
         case .status, .failed: .failed
         case .silent: .silent
-        case .skipped: .skipped
+        case .skipped, .interrupted: .skipped
         }
     }
 
     func reason(of check: Check) -> Reason {
         switch self {
-        case .connected, .status(200..<300): .none
+        case .connected, .status(200..<300), .interrupted: .none
         case .status(let code): .check(check, status: code)
         case .inconclusive(let problem), .failed(let problem), .silent(let problem):
             .check(check, problem)

@@ -19,6 +19,8 @@ package enum ProbeOutcome: Equatable, Sendable {
     case unreachable(reason: String)
     /// An error of this machine.
     case notTried(reason: String)
+    /// Clients need the file that the probe had borrowed, or was to borrow.
+    case interrupted
 }
 
 /// What a probe sends.
@@ -73,6 +75,7 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
     private let completion: (ProbeOutcome) -> Void
     private var stage = Stage.dialing
     private var isIPv4 = false
+    fileprivate(set) var hasBorrowedFile = false
     /// The time that the probe gets once more if a long turn has used it up.
     private var spareNanoseconds: UInt64?
     /// Read to its end if it is short: a close before that would reset the connection.
@@ -197,6 +200,7 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
 
     func finish(_ outcome: ProbeOutcome) {
         release()
+        if exchange(&hasBorrowedFile, with: false) { loop.returnFile() }
         loop.later { [completion] in completion(outcome) }
         loop.probes[ObjectIdentifier(self)] = nil
     }
@@ -206,17 +210,21 @@ extension EventLoop {
     /// Finds out whether a port is open, or what it answers to `request`. `host` is an IP address;
     /// a name is never resolved. The caller limits how many probes there are. Loop thread only.
     ///
+    /// With `borrowsFile` the probe takes one of the `spareFiles`, and may be `interrupted`.
     /// `completion` is called once, in this thread, and never before `probe` has returned.
     package func probe(
         _ host: String, port: UInt16, request: ProbeRequest? = nil, tls: ProbeTLS? = nil,
-        timeoutMilliseconds: Int, completion: @escaping (ProbeOutcome) -> Void
+        timeoutMilliseconds: Int, borrowsFile: Bool = false,
+        completion: @escaping (ProbeOutcome) -> Void
     ) {
         preconditionOnLoop()
         guard !hasStopped, let address = SocketAddress.literal(host, port: port) else {
             let reason = hasStopped ? "the node stops" : "no IP address"
             return later { completion(.notTried(reason: reason)) }
         }
+        if borrowsFile, !borrowFile() { return later { completion(.interrupted) } }
         let probe = PortProbe(self, request, tls, completion: completion)
+        probe.hasBorrowedFile = borrowsFile
         probes[ObjectIdentifier(probe)] = probe
         probe.start(address, timeoutMilliseconds: timeoutMilliseconds)
     }

@@ -92,6 +92,7 @@ internal import Glibc
     /// Accepts some connections. If there are more, the socket is ready again in the next turn.
     override func ready() {
         for _ in 0..<loop.limits.turnAcceptsMax {
+            if loop.awaitsBorrowedFile() { return }
             var (accepted, code): (Int32, Int32) = (-1, 0)
             let client = unsafe SocketAddress.written {
                 (accepted, code) = unsafe (

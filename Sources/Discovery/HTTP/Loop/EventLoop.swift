@@ -131,6 +131,7 @@ internal import Glibc
         let hasLinesLeft = hasLines && serveLines()
         for action in handle.takeActions() { action(self) }
         if !sends.isEmpty { serveSends(workMax: limits.turnSentBytesMax) }
+        if !probes.isEmpty { reclaimFiles() }
         if !deferred.isEmpty { runDeferred() }
         delegate?.turnEnded(self)
         if !dueFlushes.isEmpty {

@@ -91,6 +91,8 @@ final class GroupState: Sendable {
     /// The open connections of all loops. The loops share one limit, because the kernel spreads new
     /// connections without regard to which loop has room.
     let connectionCount = Atomic(0)
+    /// See `EventLoop.spareFiles`.
+    let borrowedFileCount = Atomic(0)
     /// One for each loop, at its index.
     let memoryReports: Mutex<[ConnectionMemory.Report]>
 

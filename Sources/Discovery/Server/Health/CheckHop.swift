@@ -57,7 +57,7 @@ struct CheckHop {
         if count == 0 { return result }
         let (way, isLenient) = ("redirects to \(origin)", check.redirects == .lenient)
         return switch result {
-        case .connected, .status(200..<300), .status(429): result
+        case .connected, .status(200..<300), .status(429), .interrupted: result
         case .status(let code): .failed("\(way), which answers \(code)")
         case .inconclusive(let text): .inconclusive("\(way), which \(text)")
         case .failed(let text) where isLenient, .silent(let text) where isLenient:

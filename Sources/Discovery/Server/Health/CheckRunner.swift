@@ -43,7 +43,6 @@ final class CheckRunner {
         guard let hop = CheckHop(run.check, headers: run.headers) else {
             return results.append(.checked(run.id, .skipped("its body has not reached this node")))
         }
-        if run.borrowsFile { loop.borrowFile() }
         locate(Flight(run: run, hop: hop))
     }
 
@@ -129,7 +128,8 @@ final class CheckRunner {
         let place = check.host == "localhost" ? " at \(address)" : ""
         loop.probe(
             address, port: check.port, request: flight.hop.request, tls: tls,
-            timeoutMilliseconds: Int((max(deadline, now) - now) / 1_000_000)
+            timeoutMilliseconds: Int((max(deadline, now) - now) / 1_000_000),
+            borrowsFile: flight.run.borrowsFile
         ) { [self] outcome in
             switch outcome {
             case .open: finish(flight, .connected)
@@ -139,6 +139,7 @@ final class CheckRunner {
             case .message(let message): finish(flight, GRPCHealth.result(of: message))
             case .callFailed(let status): finish(flight, GRPCHealth.result(ofStatus: status))
             case .broken(let reason): finish(flight, .failed("fails: \(reason)"))
+            case .interrupted: finish(flight, .interrupted)
             case _ where !rest.isEmpty && (outcome != .timedOut || flight.deadline == nil):
                 call(rest, flight, tls)
             case .refused: finish(flight, .failed("refuses connections\(place)"))
@@ -164,7 +165,6 @@ final class CheckRunner {
     }
 
     private func finish(_ flight: Flight, _ result: CheckRun.Result) {
-        if flight.run.borrowsFile { loop.returnFile() }
         results.append(.checked(flight.run.id, flight.hop.conclusion(from: result)))
     }
 }

@@ -58,8 +58,8 @@ final class Prober {
             switch state {
             case .open: .open
             case .refused: .refused(port: target.port)
-            case .status, .message, .callFailed, .broken, .timedOut, .unreachable, .notTried:
-                .unknown
+            case .status, .message, .callFailed, .broken, .timedOut, .unreachable: .unknown
+            case .notTried, .interrupted: .unknown
             }
         if loop.monotonicNanoseconds >= recentEnd {
             (recent, recentEnd) = ([:], loop.monotonicNanoseconds + Self.reuseNanoseconds)
