@@ -108,6 +108,52 @@ import Testing
         }
     }
 
+    /// Opens a stream whose time for writing runs out while its message waits in the queue.
+    private func queueOverdue(_ message: [UInt8], window: Int = 65_535, isMemoryTight: Bool = false)
+        throws -> (server: TestServer, client: HTTP2Client, stream: Int)
+    {
+        var limits = HTTPLimits()
+        limits.writeSecondsMax = 0
+        let memory = MemoryBudget(bytesMax: 1 << 30)
+        if isMemoryTight { memory.charge(memory.bytesMax / 8 * 7) }
+        let server = try TestServer(limits, memory: memory)
+        let client = HTTP2Client(server.connect(), window: window)
+        let stream = client.open(HTTP2Client.head("/echo"))
+        try #require(server.statistics { $0.streamsOpen == 1 }.streamsOpen == 1)
+        server.group.handles[0].perform { Self.queueOverdue(message, on: $0) }
+        return (server, client, stream)
+    }
+
+    private static func queueOverdue(_ message: [UInt8], on loop: EventLoop) {
+        loop.whenSending(in: large) {
+            for case let connection? in loop.connections {
+                connection.streams?.streams.first?.value.handler?.received(message.span)
+                connection.streams?.flushOrQueue()
+                connection.timeoutExpired()
+            }
+        }
+    }
+
+    @Test func `a stream that waits for its turn is no slow reader`() throws {
+        let (server, client, stream) = try queueOverdue([1, 2, 3])
+        #expect(client.next(on: stream) == .message([1, 2, 3]))
+        client.send([4], on: stream)
+        #expect(client.next(on: stream) == .message([4]))
+        withExtendedLifetime(server) {}
+    }
+
+    @Test func `a stream that takes nothing in its turn is a slow reader`() throws {
+        let (server, client, stream) = try queueOverdue(Self.list.bytes, window: 10)
+        #expect(client.next(on: stream) == .closed("a reply is read too slowly"))
+        #expect(server.statistics { $0.slowReadersClosed == 1 }.slowReadersClosed == 1)
+    }
+
+    @Test func `an overdue stream does not wait for its turn while memory is tight`() throws {
+        let (server, client, _) = try queueOverdue([1, 2, 3], isMemoryTight: true)
+        #expect(server.statistics { $0.slowReadersClosed == 1 }.slowReadersClosed == 1)
+        withExtendedLifetime(client) {}
+    }
+
     @Test func `clients that read nothing or hang up do not hold up their flow`() throws {
         let server = try start()
         let others = (0..<8).map { _ in server.connect(receiveBufferBytes: 4096) }
