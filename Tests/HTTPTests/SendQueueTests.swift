@@ -71,6 +71,23 @@ import Testing
         #expect(try nextNumber(of: server) < 1_500_000)
     }
 
+    @Test func `small replies from the queue count towards the bytes of a turn`() throws {
+        let server = try start()
+        let sockets = (0..<40).map { _ in server.connect() }
+        let tickets = try park(sockets, at: server)
+        let body = SharedBody([UInt8](repeating: 0x61, count: EventLoop.smallReplyBytesMax))
+        server.group.handles[0].perform { [log = server.events] loop in
+            for ticket in tickets {
+                loop.whenSending(in: Self.large) {
+                    loop.reply(ticket, ScriptedDelegate.okHead, body, in: Self.large)
+                }
+            }
+            Self.watchTurns(of: loop, bodyCount: body.count, log)
+        }
+        for socket in sockets { #expect(socket.receiveReply()?.body.utf8.count == body.count) }
+        #expect(try nextNumber(of: server) < 300_000)
+    }
+
     /// Logs the most bytes that were sent between two turns, once all replies are sent.
     private static func watchTurns(
         of loop: EventLoop, bodyCount: Int, _ log: EventLog, before: Int = 0, most: Int = 0

@@ -13,16 +13,21 @@ extension EventLoop {
         _ ticket: Ticket, _ head: ReplyHead, _ body: SharedBody,
         in flow: @autoclosure () -> Flow? = nil
     ) {
-        if body.count > Self.smallReplyBytesMax { return reply(ticket, head, large: body, flow()) }
+        // The queue may hold thousands of small lists, so their bytes count for the turn too.
+        if body.count > Self.smallReplyBytesMax || sends.isServing {
+            return reply(ticket, head, charging: body, flow())
+        }
         if replyBatch.isOpen { return batch(ticket, head, body) }
         askingConnection(ticket)?.reply(head, body)
     }
 
-    private func reply(_ ticket: Ticket, _ head: ReplyHead, large body: SharedBody, _ flow: Flow?) {
+    private func reply(
+        _ ticket: Ticket, _ head: ReplyHead, charging body: SharedBody, _ flow: Flow?
+    ) {
         guard let connection = askingConnection(ticket) else { return }
         guard sendsAtOnce(body) else {
             return whenSending(in: flow ?? Flow(connection.source)) { [self] in
-                reply(ticket, head, large: body, flow)
+                reply(ticket, head, charging: body, flow)
             }
         }
         connection.reply(head, body)
