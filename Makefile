@@ -261,7 +261,8 @@ bench-release: last-released profiled bench-load
 
 # Compare two zones behind slow links with those of the last of RELEASED. Needs root.
 bench-zones: last-released build
-	@command -v ip >/dev/null && command -v python3 >/dev/null || $(APT_INSTALL) iproute2 python3
+	@command -v ip >/dev/null && command -v nft >/dev/null && command -v python3 >/dev/null || \
+	    $(APT_INSTALL) iproute2 nftables python3
 	other=$$($(LAST_RELEASED)) && bench/Zones/run.sh .build/release/discovery "$$other"
 
 # Keep three nodes in production for 30 minutes, and look for wrong lists and leaks.

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from dashboard import dashboard
 from fleet import HEARTBEAT_SECONDS, Fleet
+from outage import outage, outage_link
 from slow_link import FORK, Quality
 from testbed import PERFECT, Testbed, seconds_until
 
@@ -85,6 +86,37 @@ def burst(bed: Testbed) -> Figures:
         action.result()
     return {"writes a second in a burst of 6,000, 300/0/10": 6_000 / spent} | {
         f"seconds for {name} behind that burst": wait.result() for name, wait in waits.items()}
+
+
+def release(bed: Testbed) -> Figures:
+    """An app's new instances are spread over a backlog, and a split then gives them everything."""
+    def app(version: int) -> list[str]:
+        return [f"zone=a&env=prod&appid=web&hostname=web-{version}-{number}&status=1"
+                f"&version={version}&addrs=http://10.200.0.1:80" for number in range(20)]
+
+    def has_moved() -> bool:
+        listed = far.call("GET", "fetch", appid="web", status="1")["instances"].get("a", [])
+        lengths.append(len(listed))
+        return [each["version"] for each in listed] == ["2"] * 20
+
+    near, far, lengths = bed.near[0], bed.far[0], list[int]()
+    bed.start([near, far])
+    near.post_all("register", app(1))
+    near.call("POST", "split", appid="web", shares="2=0", force="true")
+    if seconds_until(lambda: holds(bed, 20) and bool(far.call("GET", "orders")["orders"]), 60) > 60:
+        raise RuntimeError("the old version has not crossed a perfect link")
+    bed.link.change(Quality(200, 0, 0.2))
+    others = Fleet([near], 6_000).registrations
+    for number, form in enumerate(app(2)):
+        near.post_all("register", others[number::20])
+        near.post_all("register", [form])
+    begin = time.monotonic()
+    with ThreadPoolExecutor(1) as pool:
+        split = pool.submit(near.call, "POST", "split", appid="web", shares="2=100", force="true")
+        spent = time.monotonic() - begin + seconds_until(has_moved, 60)
+    split.result()
+    return {"seconds for a release of 20 instances among 6,000 others, 200/0/0.2": spent,
+            "instances in the other zone's shortest list meanwhile": min(lengths)}
 
 
 def copy(bed: Testbed) -> Figures:
@@ -160,7 +192,9 @@ def status(bed: Testbed) -> Figures:
 
 SCENARIOS = {
     each.__name__: each
-    for each in (rest, writes, burst, copy, heartbeats, cut, starved, status, dashboard)}
+    for each in (rest, writes, burst, release, copy, heartbeats, cut, starved, outage, outage_link,
+                 status, dashboard)}
+WITH_THREE_NODES = ("writes", "cut", "outage", "outage_link")
 
 
 def abort(failure: threading.ExceptHookArgs) -> None:
@@ -172,7 +206,7 @@ def abort(failure: threading.ExceptHookArgs) -> None:
 def play(name: str, program: str, pipe: Connection) -> None:
     threading.excepthook = abort
     with tempfile.TemporaryDirectory(prefix="zones-") as folder:
-        bed = Testbed(program, Path(folder), 3 if name in ("cut", "writes") else 1)
+        bed = Testbed(program, Path(folder), 3 if name in WITH_THREE_NODES else 1)
         pipe.send(SCENARIOS[name](bed))
 
 

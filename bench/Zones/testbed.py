@@ -14,7 +14,9 @@ from slow_link import Quality, SlowLink, open_device
 
 PERFECT = Quality(0, 0, 10_000)
 ADDRESSES = {"a": "10.79.0.1", "b": "10.79.0.2"}
-ADMIN_PORT_OFFSET = 1000
+ADMIN_PORT_OFFSET = 2000
+# The addresses of the services that have checks.
+SERVICES = "10.78.0.0/16"
 
 
 def seconds_until(is_done: Callable[[], bool], limit: float) -> float:
@@ -109,6 +111,7 @@ class Testbed:
             f'httpServer = {{ addr = "0.0.0.0:{node.port}", loops = 1 }}',
             f'admin.listen = "127.0.0.1:{node.port + ADMIN_PORT_OFFSET}"',
             f'cluster = {{ advertise = "{node.address}", allow = ["10.79.0.0/30", "127.0.0.1"] }}',
+            f'checks.allow = ["{SERVICES}"]',
         ]))
         checked(LIBC.setns(node.namespace, NEW_NETWORK))
         subprocess.Popen(
