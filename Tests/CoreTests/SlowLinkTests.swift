@@ -48,17 +48,17 @@ struct SlowLinkTests {
         }
     }
 
-    @Test func `a rule, a drain and a deregistration overtake a deployment`() {
+    @Test func `a rule, a drain and a deregistration overtake another app's deployment`() {
         register(0..<3)
-        cluster.settle()
+        cluster.wait(30 * TimeSpan.second)
         slowDown(to: 5 * TimeSpan.millisecond)
-        register(3..<1_500)
+        for number in 3..<1_500 { _ = near.register("h\(number)", app: "other") }
         near.steering(.zone("sh009"), .forAnHour, isForced: true)
         _ = (near.draining("h0"), near.cancelling("h1"))
         cluster.wait(TimeSpan.second)
         #expect(far.node.trafficRules(at: far.now).entries.count == 1)
         #expect(far.held("h0")?.isDrained == true && far.held("h1") == nil)
-        #expect(far.held("h1499") == nil)
+        #expect(far.node.held(key("h1499", app: "other")) == nil)
     }
 
     @Test func `after a cut the batches grow, and each missed write crosses once`() {

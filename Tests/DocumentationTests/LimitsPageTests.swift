@@ -153,6 +153,7 @@ import Testing
                 "nodes": [settings.node.cluster.nodesMax, Cluster.membersReadMax],
                 "seeds": [Configuration.nodesMax, Configuration.zonesMax, Configuration.seedsMax],
                 "writes queued": [settings.node.cluster.outboxMax],
+                "waiting operator actions": [settings.node.cluster.outboxMax],
                 "concurrent requests": [settings.goNodes.writesMax],
                 "`fetch/all`": [PeerReplyReader.bytesPerValue],
             ])

@@ -125,7 +125,7 @@ struct DrainCommand: ClientCommand {
         let untold = data["untold"].items.map(\.text).joined(separator: ", ")
         if !untold.isEmpty {
             try CommandOutput.write(
-                line: Message.shown("unreachable nodes will be told later: \(untold)"))
+                line: Message.shown("these nodes will be told later: \(untold)"))
         }
         if data["stored"] == .boolean(false) {
             try CommandOutput.write(

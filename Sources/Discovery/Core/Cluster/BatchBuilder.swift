@@ -9,8 +9,8 @@ struct BatchBuilder {
     private static let urgentLanes: [Lane] = [.writes(.rule), .writes(.withdrawal)]
     private static let allLanes =
         urgentLanes + [
-            .renewals(.urgent), .writes(.registration), .writes(.large), .renewals(.heartbeat),
-            .renewals(.query), .writes(.repair),
+            .renewals(.urgent), .writes(.prerequisite), .writes(.registration), .writes(.large),
+            .renewals(.heartbeat), .renewals(.query), .writes(.repair),
         ]
     private static let smallRecordBytesMax = 1_024
     /// The usual size of a key, for reserving memory.
@@ -21,9 +21,10 @@ struct BatchBuilder {
     let bytesMax: Int
     let usesDigests: Bool
     let overdueAfter: TimeSpan
+    let gate: ActionGate?
     let now: Instant
-    /// The clients that wait for writes of which this node knows nothing any more.
-    var released: [UInt64] = []
+    /// The writes of which this node knows nothing any more, and those that `gate` holds.
+    var skipped: [InFlightBatch.Write] = []
 
     mutating func fill(from peer: inout Peer, _ records: RecordSource) {
         let lanes = batch.isExpress ? Self.urgentLanes : Self.allLanes
@@ -66,7 +67,7 @@ struct BatchBuilder {
         while hasRoom(upTo: end), let key = peer.outbox.nextKey(of: priority) {
             let record = records.record(of: key, at: now)
             if let size = record?.sizeEstimate, size > smallBytesMax {
-                guard priority == .large || priority == .rule else {
+                guard priority == .large || priority == .rule || priority == .prerequisite else {
                     peer.outbox.postponeWrite(of: priority)
                     continue
                 }
@@ -74,8 +75,8 @@ struct BatchBuilder {
                 if batch.size > start, batch.size + size > end { return }
             }
             guard let write = peer.outbox.popWrite(of: priority) else { return }
-            guard let record else {
-                released += write.write.waiting
+            guard let record, !isHeld(record, records) else {
+                skipped.append(write)
                 continue
             }
             // Asks whether the peer has heard an overdue client since. Renewals go behind the
@@ -89,6 +90,15 @@ struct BatchBuilder {
             batch.writes.append(write)
             charge(record.sizeEstimate)
         }
+    }
+
+    /// The gate queues a held action again when it releases the action. Meanwhile, a later write
+    /// passes if it ends the action, or if the instance has failed or gone.
+    private func isHeld(_ record: Record, _ records: RecordSource) -> Bool {
+        guard gate?.holds(record.key) == true else { return false }
+        if let rule = record.rule { return !rule.isEnd }
+        guard let instance = records.registry.instance(record.key) else { return false }
+        return instance.ownStatus == .waiting && !instance.isCritical
     }
 
     private mutating func take(

@@ -19,26 +19,31 @@ extension Cluster {
 
     /// Replicates an operator's rule, and responds once the peers and the store have it. Returns
     /// the numbers that the store has to acknowledge, if `report.isStored` says that there is one.
-    mutating func replicate(_ report: some OperatorReport, for id: RequestID, in step: inout Step)
-        -> [UInt64]
-    {
-        // A traffic rule goes to every node, because a relay of an earlier release would drop it.
-        let targets =
-            report.keys[0].isDrain
-            ? peers.indices.filter { peers[$0].target != nil }
-            : others.filter {
-                peers[$0].isMember && !peers[$0].lacks(Capabilities(keeping: report.keys[0]))
-            }
+    mutating func replicate(
+        _ report: some OperatorReport, for id: RequestID, _ registry: Registry, in step: inout Step
+    ) -> [UInt64] {
+        let key = report.keys[0]
+        let targets = recipients(of: key)
         let missing = targets.count { peers[$0].isReachable } + (report.isStored == nil ? 0 : 1)
         let deadline = step.now.addingSaturated(Self.operatorWait)
         let waiting =
             missing > 0 ? [acks.wait(id, for: missing, until: deadline, report: report)] : []
-        for peer in targets {
+        let isOfApp = key.isDrain || OperatorRule.Subject(key)?.app != nil
+        let heldZones =
+            isOfApp && registry.traffic.rules[key]?.isOn == true
+            ? holdBack(key, waiting: waiting, at: step.now) : []
+        for peer in targets where !heldZones.contains(peers[peer].zone) {
             peers[peer].outbox.append(
-                report.keys[0], waiting: peers[peer].isReachable ? waiting : [], since: step.now)
+                key, waiting: peers[peer].isReachable ? waiting : [], since: step.now)
         }
         if missing == 0 { step.respond(to: id, completed(report)) }
         return waiting
+    }
+
+    /// A traffic rule goes to every node, because a relay of an earlier release would drop it.
+    func recipients(of key: InstanceKey) -> [Int] {
+        guard key.isTrafficRule else { return peers.indices.filter { peers[$0].target != nil } }
+        return others.filter { peers[$0].isMember && !peers[$0].lacks(Capabilities(keeping: key)) }
     }
 
     private func members(lacking needed: Capabilities) -> [Peer] {
@@ -101,8 +106,12 @@ extension Cluster {
             && !(report is TrafficReport && peer.lacks(Capabilities(keeping: report.keys[0])))
         {
             // The relay of another zone passes a drain on at once.
-            if peer.isReachable, !report.keys.contains(where: peer.isPending),
-                !rejecting.contains(peer.address)
+            let isPassedOn = report.keys[0].isDrain && peer.zone != zone
+            let way = isPassedOn ? peers.filter { $0.zone == peer.zone } : [peer]
+            if peer.isReachable,
+                !way.contains(where: { report.keys.contains(where: $0.isPending) }),
+                !rejecting.contains(peer.address),
+                gate(of: peer.zone)?.holds(report.keys[0]) != true
             {
                 report.told.append(peer.address)
             } else {

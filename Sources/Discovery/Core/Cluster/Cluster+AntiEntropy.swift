@@ -72,7 +72,9 @@ extension Cluster {
         peers.indices.contains { other in
             guard peers[other].zone == peers[peer].zone else { return false }
             if hasBacklog(other, at: now) { return true }
-            guard let outlook = peers[other].outlook, outlook.hasBacklog else { return false }
+            guard let outlook = peers[other].outlook, outlook.backlogZones.contains(zone) else {
+                return false
+            }
             // What a peer cannot send has to be fetched.
             return !outlook.missedZones.contains(zone)
                 || now < peers[other].link.upSince + Self.reconnectionTime

@@ -137,7 +137,7 @@ extension Cluster {
             peers[peer].outlook = Peer.Outlook(
                 time: step.now, missesThisNode: changes.missed.contains(address),
                 missedZones: changes.missedZones, unsteady: changes.unsteady,
-                isStuttering: changes.isStuttering, hasBacklog: changes.backlogZones.contains(zone))
+                isStuttering: changes.isStuttering, backlogZones: changes.backlogZones)
         }
         if reply.version.rawValue < peers[peer].version.rawValue {
             let address = peers[peer].address
@@ -153,6 +153,7 @@ extension Cluster {
         in step: inout Step
     ) -> Response? {
         let peer = index.index
+        defer { forgetDeliveredRegistrations(at: step.now) }
         if let position = peers[peer].batches.firstIndex(where: { $0.flight.call == call }) {
             let batch = peers[peer].batches.remove(at: position)
             return conclude(batch, to: peer, outcome, registry, in: &step)

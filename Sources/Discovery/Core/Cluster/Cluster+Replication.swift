@@ -12,7 +12,9 @@ extension Cluster {
             let waiting = peers[peer].isAwaited ? waiting.map { [$0] } ?? [] : []
             for key in keys {
                 // The peer would drop a verdict that arrives before its instance.
-                if key.isHealth, peers[peer].isPending(key.instance) {
+                if key.isHealth,
+                    peers[peer].isPending(key.instance) || peers[peer].gate.holds(key.instance)
+                {
                     peers[peer].outbox.append(key.instance, as: priority, since: now)
                 }
                 peers[peer].outbox.append(key, as: priority, waiting: waiting, since: now)
@@ -82,6 +84,7 @@ extension Cluster {
         let countMax = settings.outboxMax
         guard peers[peer].outbox.writeCount > countMax else { return }
         abandon(peers[peer].outbox.dropWrites(keeping: countMax / 2), at: peer, in: &step)
+        settleDroppedPrerequisites(at: peer, now: step.now)
         peers[peer].statistics.overflows += 1
         peers[peer].syncSoon(at: step.now.addingSaturated(TimeSpan.second))
         step.log(
@@ -96,10 +99,13 @@ extension Cluster {
             batch: InFlightBatch(
                 changes: Changes(isSameZone: peers[peer].zone == zone), isExpress: isExpress),
             settings: settings, bytesMax: peers[peer].link.batchBytes(settings),
-            usesDigests: isCompact(peer) && gaps.isEmpty, overdueAfter: overdueAfter, now: step.now)
+            usesDigests: isCompact(peer) && gaps.isEmpty, overdueAfter: overdueAfter,
+            gate: gate(of: peers[peer].zone), now: step.now)
         builder.fill(from: &peers[peer], records)
-        acknowledge(builder.released, in: &step)
         var batch = builder.batch
+        let skipped = builder.skipped
+        acknowledge(skipped.flatMap(\.write.waiting), in: &step)
+        settle(skipped.lazy.map(\.key), at: peer, now: step.now)
         // All these instances were evicted meanwhile. Each node finds that out by itself.
         if batch.count == 0 { return }
         batch.flight = call(peer, .changes(batch.changes), in: &step)
@@ -127,6 +133,7 @@ extension Cluster {
             forgetRenewals(of: rejected, at: peer, registry)
         }
         acknowledge(batch.waiting, in: &step)
+        settle(batch.writes.lazy.map(\.key), at: peer, now: step.now)
         let renewalCount = changes.renewals.count
         let underWay = Set(
             reply.wanted.isEmpty ? [] : peers[peer].batches.flatMap(\.writes).map(\.key))
@@ -148,6 +155,7 @@ extension Cluster {
         in step: inout Step
     ) {
         abandon(batch.waiting, at: peer, in: &step)
+        settle(batch.writes.lazy.map(\.key), at: peer, now: step.now)
         forgetRenewals(of: batch.writes.lazy.map(\.key), at: peer, registry)
         let changes = batch.changes
         let key = changes.records.first?.key ?? changes.renewals.first.map(changes.key)

@@ -124,7 +124,7 @@ struct Cluster {
 
     /// Whether a peer may lack the last write of the key.
     func mayHaveMissed(_ key: InstanceKey) -> Bool {
-        peers.contains { $0.isMissed || $0.isPending(key) }
+        peers.contains { $0.isMissed || $0.isPending(key) || $0.gate.holds(key) }
     }
 
     /// The same for a write at `time`, with the nodes that are no peers any more.

@@ -23,7 +23,9 @@ extension Peer {
     mutating func batchDue(_ settings: ClusterSettings, from zone: String) -> Instant? {
         guard isReachable else { return nil }
         let underWay = batches.count { !$0.isExpress }
-        if !outbox.isEmpty, !outbox.holds(.rule), !hasFullBatch(settings) {
+        if !outbox.isEmpty, !outbox.holds(.rule), !outbox.holds(.prerequisite),
+            !hasFullBatch(settings)
+        {
             if underWay == 0 { return earlier(link.nextWrite, renewals.due) }
             return needsExpress(settings, from: zone) ? link.nextWrite : nil
         }

@@ -53,8 +53,8 @@ struct Peer {
         /// The addresses of the nodes to which its links are not steady.
         let unsteady: [String]
         let isStuttering: Bool
-        /// Whether many records are still on their way between the peer and this zone.
-        let hasBacklog: Bool
+        /// The zones between which and the peer many records are still on their way.
+        let backlogZones: [String]
     }
 
     /// Identifies the peer. Numbers are never used again.
@@ -90,6 +90,8 @@ struct Peer {
     var outbox = Outbox()
     var renewals = RenewalQueue()
     var resends = Resends()
+    /// Empty unless the peer is a relay.
+    var gate = ActionGate()
     /// Changes that were sent to the peer and are not acknowledged yet.
     var batches: [InFlightBatch] = []
     var sync: SyncRequest?

@@ -238,6 +238,9 @@ extension Node {
         let merged = merge(record, in: &step)
         switch merged {
         case .taken:
+            if let state = record.state, state.status == .up, state.health?.state != .critical {
+                cluster.noteRegistration(of: record.key, origin: record.origin, at: step.now)
+            }
             let priority: Outbox.Priority = record.state == nil ? .withdrawal : .registration
             cluster.replicate([record.key], as: priority, from: sender, at: step.now)
         case .same where record.kind != .evicted:

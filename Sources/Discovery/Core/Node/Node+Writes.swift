@@ -30,6 +30,11 @@ extension Node {
         }
         // A registration with a basis is an update, such as a maintenance.
         let priority: Outbox.Priority = registration.basis == nil ? .registration : .withdrawal
+        if registration.basis == nil {
+            cluster.noteRegistration(of: registration.key, at: step.now)
+        } else {
+            holdBackWithdrawals(among: [registration.key], at: step.now)
+        }
         cluster.replicate(keys, as: priority, for: id, in: &step)
     }
 

@@ -9,6 +9,8 @@ struct Outbox {
         case rule
         /// What may take an instance out of the lists: a deregistration, a failure, an update.
         case withdrawal
+        /// A registration that an operator action waits for.
+        case prerequisite
         case registration
         /// Large records of any priority wait here, so that small ones do not wait for them.
         case large

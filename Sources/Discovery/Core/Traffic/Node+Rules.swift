@@ -99,7 +99,7 @@ extension Node {
         _ = mergeRule(record, rule, in: &step)
         var report = report
         report.isStored = store.isOn ? false : nil
-        let waiting = cluster.replicate(report, for: id, in: &step)
+        let waiting = cluster.replicate(report, for: id, registry, in: &step)
         if store.isOn { store.append(record.key, waiting: waiting, since: step.now) }
     }
 }

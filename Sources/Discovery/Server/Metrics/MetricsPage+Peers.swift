@@ -57,12 +57,12 @@ extension MetricsPage {
         }
         let queues = [
             ("write", peer.writesQueued), ("renewal", peer.renewalsQueued),
-            ("resend", peer.resendsQueued),
+            ("resend", peer.resendsQueued), ("action", peer.actionsHeld),
         ]
         for (kind, count) in queues {
             text.gauge(
                 "discovery_peer_queue",
-                help: "Instances with a write, a renewal or a resend that waits for the peer.",
+                help: "Writes, renewals, resends or operator actions that wait for the peer.",
                 labels: ["peer": peer.address, "zone": peer.zone, "kind": kind], count)
         }
         text.gauge(

@@ -3,7 +3,8 @@ import DiscoveryGoNodes
 
 /// Checks that no node passes on too much. What another node of its zone has told it goes to
 /// nobody, and what another zone has told it goes to no other zone. And nothing is sent more often
-/// than it was written here, asked for, or lost on the way.
+/// than it was written here, asked for, or lost on the way. An update that takes an instance out
+/// may bring the other instances of its app to the other zones once more.
 ///
 /// Counted per instance and not per version, because a node sends the newest version that it holds
 /// by then.
@@ -37,6 +38,8 @@ final class LoopChecker: Checker {
     /// How often a client wrote the instance, and how often another zone told of it.
     private var written: [Holder: Int] = [:]
     private var toldByZone: [Holder: Int] = [:]
+    /// By host and app: the updates that may have taken an instance out.
+    private var withdrawals: [Int: [AppKey: Int]] = [:]
     /// Failed calls. After each of them something may be sent again.
     private var failures: [Road: Int] = [:]
     private var asked: [Lane: Int] = [:]
@@ -68,7 +71,11 @@ final class LoopChecker: Checker {
         case .client(.register(let registration)):
             written[holder(host, registration.key), default: 0] += 1
         case .client(.cancel(let key)): written[holder(host, key), default: 0] += 1
-        case .client(.set(let change)): written[holder(host, change.key), default: 0] += 1
+        case .client(.set(let change)):
+            written[holder(host, change.key), default: 0] += 1
+            if change.status != .up {
+                withdrawals[host.index, default: [:]][change.key.app, default: 0] += 1
+            }
         case .client: break
         case .peer(let peer):
             for (key, isSameZone) in LoopChecker.writes(of: peer) where !isSameZone {
@@ -133,8 +140,9 @@ final class LoopChecker: Checker {
             if sentAtRest[lane] ?? 0 > LoopChecker.restMax { return what + "again and again" }
             if isSameZone != isNear { return what + "as if their zones were other ones" }
             let holder = holder(host, key)
+            let passedOn = isNear ? toldByZone[holder] : withdrawals[host.index]?[key.app]
             let allowed =
-                (written[holder] ?? 0) + (isNear ? toldByZone[holder] ?? 0 : 0)
+                (written[holder] ?? 0) + (passedOn ?? 0)
                 + (failures[road] ?? 0) + (asked[lane] ?? 0) + (contacts[lane]?.count ?? 1) - 1
             if let count = sent[lane], count > allowed {
                 return what + "for the \(count). time, with reasons for \(allowed)"

@@ -5,6 +5,8 @@ extension World {
             [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults)
             + guarantees(options)
             + (options.faults.contains(.traffic) ? [TrafficChecker(), ShapingChecker()] : [])
+            + (options.faults.isDisjoint(with: OvertakingChecker.unjudged)
+                ? [OvertakingChecker()] : [])
         return all.filter { $0 is Facts || $0.name == options.onlyChecker ?? $0.name }
     }
 
