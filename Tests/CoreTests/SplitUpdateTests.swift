@@ -93,4 +93,26 @@ struct SplitUpdateTests {
         _ = update(["3": 0], at: "d2")
         #expect(rig.nodes.allSatisfy { $0.splitInForce?.text == "version 2=0,3=0" })
     }
+
+    @Test(arguments: [false, true])
+    func `an update that waits for a peer does not undo a later rollback`(isUpdate: Bool) {
+        let rig = CheckRig(["sh001": ["d1", "d2"]])
+        func send(_ percents: KeyValuePairs<String, Int64>, isUpdate: Bool) -> RequestID {
+            var request = TrafficRequest(subject, .split(percents))
+            if isUpdate { request.change = .update(by: nil) }
+            let id = rig["d1"].send { id, _ in .requested(id, .steer(request)) }
+            rig.run(seconds: 0.3)
+            return id
+        }
+        for version in ["1", "2"] { rig["d1"].deploy(version, count: 1) }
+        _ = send(["2": 5], isUpdate: false)
+        rig.cluster.transit = { from, _ in from == "d1" ? TimeSpan.second : .zero }
+        let update = send(["2": 50], isUpdate: true)
+        let rollback = send(["2": 0], isUpdate: isUpdate)
+        rig.run(seconds: 5)
+        // Two updates wait equally long, and so are carried out in their order.
+        #expect(rig["d1"].take(update)?.refusalText.hasPrefix("a later command") == !isUpdate)
+        #expect(rig["d1"].take(rollback)?.trafficReport != nil)
+        #expect(rig.nodes.allSatisfy { $0.splitInForce?.text == "version 2=0" })
+    }
 }

@@ -4,7 +4,7 @@ extension Node {
     mutating func queue(
         _ request: TrafficRequest, for id: RequestID, of batch: borrowing Batch, in step: inout Step
     ) {
-        let preview = TrafficPreview(request, for: id, permit: batch.places[id])
+        let preview = TrafficPreview(request, for: id, permit: batch.places[id], at: step.now)
         if request.change != .replacement, let app = request.subject.app {
             return survey(preview, of: app, in: &step)
         }
@@ -63,6 +63,7 @@ extension Node {
             step.respond(to: preview.id, .steered(report))
             return true
         }
+        refuseUpdates(overtakenBy: preview, in: &step)
         step.acting(for: request.author) { [id = preview.id] in
             give(record, record.rule ?? request.rule, report, for: id, in: &$0)
         }

@@ -42,6 +42,21 @@ extension Node {
         return true
     }
 
+    /// Called when `later` is carried out. An update that arrived earlier would get the higher
+    /// version, and undo a rollback. The refusal is final, so that no client repeats the update.
+    mutating func refuseUpdates(overtakenBy later: TrafficPreview, in step: inout Step) {
+        func isOvertaken(_ preview: TrafficPreview) -> Bool {
+            preview.isUpdate && preview.arrived < later.arrived
+                && preview.request.subject == later.request.subject
+        }
+        let cause = "a later command has changed the app's split while this update was waiting"
+        for preview in previews + updateSurveys.map(\.preview) where isOvertaken(preview) {
+            step.respond(to: preview.id, .refused(.invalid, cause))
+        }
+        previews.removeAll(where: isOvertaken)
+        updateSurveys.removeAll { isOvertaken($0.preview) }
+    }
+
     private mutating func keep(_ survey: UpdateSurvey, in step: inout Step) {
         guard survey.fanOut.isDone else { return updateSurveys.append(survey) }
         var preview = survey.preview

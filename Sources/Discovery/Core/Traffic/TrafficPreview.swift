@@ -70,6 +70,7 @@ struct TrafficPreview {
 
     let id: RequestID
     let permit: (any Sendable)?
+    let arrived: Instant
     var request: TrafficRequest
     /// Whether a peer has not answered the `UpdateSurvey`.
     var missesPeer = false
@@ -83,13 +84,13 @@ struct TrafficPreview {
     let typed: Split?
     /// The split in force from which the result of an update was derived.
     var updated: Split?
-    private let isUpdate: Bool
+    let isUpdate: Bool
 
     /// The work for one instance, in the unit of `TrafficReviews`.
     private static let instanceWork = TrafficReviews.workPerStep / AppSample.instancesPerStep
 
-    init(_ request: TrafficRequest, for id: RequestID, permit: (any Sendable)?) {
-        (self.request, self.id, self.permit) = (request, id, permit)
+    init(_ request: TrafficRequest, for id: RequestID, permit: (any Sendable)?, at now: Instant) {
+        (self.request, self.id, self.permit, arrived) = (request, id, permit, now)
         typed = request.rule.split
         isUpdate = request.change != .replacement
         if request.subject.kind == .machine, !request.rule.isEnd { machineZones = [] }

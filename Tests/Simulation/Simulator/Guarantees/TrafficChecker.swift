@@ -9,10 +9,11 @@ final class TrafficChecker: Checker {
     /// By subject: the last order about it, and whether no crash can have lost that.
     private var last: [OperatorRule.Subject: (order: OperatorRule, isSafe: Bool)] = [:]
 
-    /// By reason: the updates without a report. One may wait for peers, and pass a later order.
-    private var waiting: [[UInt8]: OperatorRule.Subject] = [:]
-    /// The reasons of the orders that were given meanwhile.
-    private var raced: Set<[UInt8]> = []
+    /// By reason: the host that was given the rule. That host takes the next step.
+    private var origins: [[UInt8]: Int] = [:]
+    private var arriving: [UInt8]?
+    /// The reasons of the updates of splits.
+    private var updates: Set<[UInt8]> = []
 
     /// The hosts that have noted no change since they were last judged at rest.
     private var judged: Set<Int> = []
@@ -25,12 +26,20 @@ final class TrafficChecker: Checker {
                     && !$0.kind.isShaping
             }
             for subject in ended + [request.subject] { last[subject] = (request.rule, false) }
-            if waiting.values.contains(request.subject) { raced.insert(request.rule.reason) }
-            if request.change != .replacement { waiting[request.rule.reason] = request.subject }
+            arriving = request.rule.reason
+            if request.change != .replacement { updates.insert(request.rule.reason) }
+        case .willStep(let host): if let reason = arriving.take() { origins[reason] = host.index }
         case .steered(let report):
-            waiting[report.entry.rule.reason] = nil
-            if raced.contains(report.entry.rule.reason) { break }
-            for (subject, given) in last where given.order.reason == report.entry.rule.reason {
+            let (subject, rule) = (report.entry.subject, report.entry.rule)
+            // An update is written when its node has asked the peers. Only that node can put the
+            // update in order with the rules that were given meanwhile.
+            if updates.contains(rule.reason), let other = last[subject]?.order.reason,
+                origins[other] != origins[rule.reason]
+            {
+                last[subject] = (rule, false)
+                break
+            }
+            for (subject, given) in last where given.order.reason == rule.reason {
                 last[subject]?.isSafe = report.isStored != false
             }
         case .noted(let host, _), .started(let host): judged.remove(host.index)
