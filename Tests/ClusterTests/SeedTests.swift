@@ -92,7 +92,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [FaultKind.slowLinks, .brokenNode, .correctedClock])
+    @Test(arguments: [FaultKind.slowLinks, .thinLinks, .brokenNode, .correctedClock])
     func `the guarantees hold where things work badly`(kind: FaultKind) {
         for seed in 1...10 as ClosedRange<UInt64> {
             var options = Options(seed: seed)

@@ -8,7 +8,7 @@ final class ConvergenceChecker: Checker {
         switch observation {
         case .mustHaveConverged: compare(world)
         // If a lease has just run out, one node evicts the instance before the others.
-        case .ended where world.now - world.lastChange > world.options.convergenceBound:
+        case .ended where world.freeTime(since: world.lastChange) > world.options.convergenceBound:
             compare(world)
         default: nil
         }

@@ -104,7 +104,8 @@ final class DeadChecker: Checker {
         guard world.options.faults.isDisjoint(with: delaying) else { return nil }
         for host in world.hosts where host.own != nil {
             for provider in world.providers where world.instance(provider.key, on: host) != nil {
-                if isDead(provider.key, slack: 30 * TimeSpan.second, world) {
+                let slack = 30 * TimeSpan.second + 2 * world.longestTransit
+                if isDead(provider.key, slack: slack, world) {
                     return "\(host.name) still holds \(Names.text(provider.key)), "
                         + text(provider.key, world)
                 }

@@ -19,7 +19,7 @@ final class HealthChecker: Checker {
         switch observation {
         case .checked(let host, let provider) where world.phase == .settled:
             checkers[provider, default: [:]][host.index] = world.now
-        case .ended where world.now - world.lastChange > world.options.convergenceBound:
+        case .ended where world.freeTime(since: world.lastChange) > world.options.convergenceBound:
             return world.providers.lazy.compactMap { self.fault(of: $0, world) }.first
         default: break
         }

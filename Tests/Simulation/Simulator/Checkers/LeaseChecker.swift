@@ -144,6 +144,8 @@ final class LeaseChecker: Checker {
         let expected = own.node.expectedCount + silences.count
         silences = []
         if overdue <= max(1, expected * LeaseChecker.overduePercentMax / 100) { return nil }
+        // Heartbeats that only wait for a thin link start no self-preservation.
+        if world.awaitsHeartbeats(host) { return nil }
         return "\(host.name) evicted while \(overdue) of \(expected) were late"
     }
 

@@ -164,7 +164,7 @@ final class ProtectionChecker: Checker {
         let slack =
             world.options.faults.contains(.duplication)
             ? ProtectionChecker.slackOfCopies : ProtectionChecker.slack
-        let last = world.now - missed - slack
+        let last = world.now - missed - slack - 2 * world.longestTransit
         let newest = max(whole ?? .max, world.now - missed + ProtectionChecker.spreading)
         var counts: [String: Count] = ["": Count()]
         for (key, zone) in holding.zones where !key.isOfNode {
@@ -202,7 +202,8 @@ final class ProtectionChecker: Checker {
         let expected = count.expected + (removed ?? 0)
         guard count.silent > ProtectionChecker.allowed(of: expected),
             let firstAnswer = holdings[host.index]?.firstAnswer,
-            world.now > firstAnswer + world.options.lease + ProtectionChecker.slack
+            world.now > firstAnswer + world.options.lease + ProtectionChecker.slack,
+            !world.awaitsHeartbeats(host)
         else { return nil }
         return "\(host.name) protects nothing\(text(scope)), where \(count.silent) of "
             + "\(expected) have been silent for too long"

@@ -79,7 +79,7 @@ final class ResurrectionChecker: Checker {
     ) -> String? {
         let silence = world.now - (signs[instance.key] ?? world.now)
         guard evicted.removeValue(forKey: place) == instance.version,
-            silence > world.options.lease + 10 * TimeSpan.second,
+            silence > world.options.lease + 10 * TimeSpan.second + 2 * world.longestTransit,
             world.options.faults.isDisjoint(with: FaultKind.makingYounger)
         else { return nil }
         return "\(host.name) holds \(Names.text(instance.key)) again, which ran out there and has "

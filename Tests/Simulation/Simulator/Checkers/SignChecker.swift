@@ -112,7 +112,7 @@ final class SignChecker: Checker {
         _ key: InstanceKey, _ silence: TimeSpan, _ host: Host, _ world: World
     ) -> String? {
         guard world.options.faults.isDisjoint(with: FaultKind.makingYounger), let sign = given[key],
-            silence + SignChecker.slack < world.now - sign
+            silence + SignChecker.slack + 2 * world.longestTransit < world.now - sign
         else { return nil }
         return "\(host.name) tells that \(Names.text(key)) renewed \(Trace.text(silence)) s ago, "
             + "which it did \(Trace.text(world.now - sign)) s ago"

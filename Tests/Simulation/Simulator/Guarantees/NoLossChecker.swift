@@ -26,7 +26,9 @@ final class NoLossChecker: Checker {
         for index in world.providers.indices
         where facts.listings[host.index][index] != .up && facts.wellSince[index] != nil {
             let provider = world.providers[index]
-            guard let due = due(provider, world), world.now > due else { continue }
+            guard let start = owedSince(provider, world),
+                world.freeTime(since: start) > Self.bound + world.recovery(of: provider)
+            else { continue }
             return "\(host.name) does not list \(Names.text(provider.key)), which is healthy, "
                 + "\(Trace.text(world.now - world.healedAt)) s after the healing"
         }
@@ -34,7 +36,7 @@ final class NoLossChecker: Checker {
     }
 
     /// Nil while the instance need not be listed.
-    private func due(_ provider: Provider, _ world: World) -> TimeSpan? {
+    private func owedSince(_ provider: Provider, _ world: World) -> TimeSpan? {
         var starts = facts.servingSince + [facts.wellSince[provider.index], world.healedAt]
         // Nobody can know of the life of an instance whose client is not heard.
         if provider.profile.patience(usual: world.options.lease) != nil,
@@ -44,8 +46,7 @@ final class NoLossChecker: Checker {
         {
             starts.append(facts.firstHeardAfterHealing[provider.index])
         }
-        guard !starts.contains(nil), let start = starts.compactMap(\.self).max() else { return nil }
-        return start + Self.bound + world.options.sendingTime + world.recovery(of: provider)
+        return starts.contains(nil) ? nil : starts.compactMap(\.self).max()
     }
 }
 

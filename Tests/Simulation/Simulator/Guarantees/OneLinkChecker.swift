@@ -47,7 +47,7 @@ final class OneLinkChecker: Checker {
         guard let well = facts.wellSince[provider.index],
             let path = facts.pathSince(from: host, to: provider, world)
         else { return nil }
-        return world.now - max(well, path) - world.options.sendingTime
+        return world.freeTime(since: max(well, path))
     }
 
     private func text(_ host: Host, _ verb: String, _ provider: Provider, _ age: TimeSpan) -> String

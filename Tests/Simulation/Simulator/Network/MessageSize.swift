@@ -3,30 +3,28 @@ import DiscoveryCore
 import DiscoveryGoNodes
 import DiscoveryWire
 
-/// The bytes that a message between nodes has on the wire.
+/// The bytes that the body of a message between nodes has on the wire.
 enum MessageSize {
-    private static let headerBytes = 300
-
     static func of(_ call: NodeCall) -> Int {
-        guard case .exchange(let exchange) = call.request else { return headerBytes }
+        guard case .exchange(let exchange) = call.request else { return 0 }
         var body: [UInt8] = []
         ExchangeWriter.append(exchange, in: call.version, to: &body)
         return size(of: body, compressedFrom: call.isCompressed ? 1_024 : .max)
     }
 
     static func of(_ answer: PeerAnswer, to call: NodeCall) -> Int {
-        guard case .exchanged(let reply) = answer.outcome else { return headerBytes }
+        guard case .exchanged(let reply) = answer.outcome else { return 0 }
         var body: [UInt8] = []
         ExchangeWriter.append(reply, in: call.version, to: &body)
         return size(of: body, compressedFrom: call.isCompressed ? 1_024 : .max)
     }
 
     private static func size(of body: [UInt8], compressedFrom bytesMin: Int) -> Int {
-        guard body.count >= bytesMin else { return headerBytes + body.count }
+        guard body.count >= bytesMin else { return body.count }
         var count = compressBound(UInt(body.count))
         var packed = [UInt8](repeating: 0, count: Int(count))
         let status = unsafe compress2(&packed, &count, body, UInt(body.count), 1)
         precondition(status == Z_OK, "out of memory")
-        return headerBytes + Int(count)
+        return Int(count)
     }
 }

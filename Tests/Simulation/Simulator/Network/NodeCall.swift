@@ -28,6 +28,8 @@ struct NodeCall {
     /// The version of an exchange.
     var version = ExchangeVersion.v1
     var isCompressed = false
+    /// When the call fails, whatever progress it makes, by the world's time.
+    var limit = TimeSpan.max
     /// When a segment of the request or the response last got through, by the world's time.
     var lastProgress: TimeSpan?
 }

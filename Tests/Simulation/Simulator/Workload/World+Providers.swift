@@ -9,7 +9,8 @@ extension World {
     func makeClients() {
         for index in 0..<options.providers {
             var random = SplitMix64(seed: options.seed, stream: 1_000 + UInt64(index))
-            let home = random.number(0...options.nodes.count - 1)
+            let drawn = random.number(0...options.nodes.count - 1)
+            let home = options.isBusy(provider: index) ? 0 : drawn
             // A few providers register in another zone than that of the node they ask. Not if there
             // are Go nodes, because those do not pass on the renewals of such instances.
             let isAstray = random.chance(50) && options.goNodes.isEmpty
@@ -59,8 +60,8 @@ extension World {
             return perform(index, operation)
         }
         if phase == .faults, !options.isQuiet, now >= providers[index].nextChange {
-            providers[index].nextChange =
-                now + providers[index].random.time(.nanosecond...2 * options.changeInterval)
+            let longest = 2 * options.changeInterval / (options.isBusy(provider: index) ? 20 : 1)
+            providers[index].nextChange = now + providers[index].random.time(.nanosecond...longest)
             return change(index)
         }
         if providers[index].state == .alive { return perform(index, .renew) }

@@ -71,6 +71,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case brokenNode = "broken-node"
     /// A clock is ahead by up to 20 hours. All links work until it has been corrected.
     case correctedClock = "corrected-clock"
+    /// The slow links carry only some hundred bytes a second for a while, and are overloaded.
+    case thinLinks = "thin-links"
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -84,7 +86,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// own, so that they do not change what else a seed draws.
     static let drawnTogether = allCases.filter {
         ![.startupProtection, .schedules, .releases, .orders, .traffic, .outages].contains($0)
-            && ![.slowLinks, .brokenNode, .correctedClock].contains($0)
+            && ![.slowLinks, .brokenNode, .correctedClock, .thinLinks].contains($0)
             && !asked.contains($0) && !ofHealth.contains($0)
     }
 
@@ -111,6 +113,8 @@ enum Fault {
     case firewall(from: Int, to: Int, isOn: Bool)
     /// Nothing passes between a provider's machine and a host, or all does again.
     case cutMachine(provider: Int, host: Int, isCut: Bool)
+    /// The slow links become thin, until the faults end.
+    case thinLinks
     case power(PowerLoss, isOff: Bool)
     case crash(Int)
     case stop(Int)
@@ -150,7 +154,7 @@ struct FaultPlan {
         faults = options.script
         for (index, kind) in FaultKind.allCases.enumerated() where options.faults.contains(kind) {
             var random = SplitMix64(seed: options.seed, stream: 100 + UInt64(index))
-            let isSingle = [.outages, .brokenNode, .correctedClock].contains(kind)
+            let isSingle = [.outages, .brokenNode, .correctedClock, .thinLinks].contains(kind)
             for _ in 0..<(isSingle ? 1 : options.faultsEach) { draw(kind, &random) }
         }
     }
@@ -205,6 +209,7 @@ struct FaultPlan {
             let step = random.time(10 * TimeSpan.minute...20 * TimeSpan.hour)
             add(end / 15, .stepWall(host, by: step))
             add(end * 2 / 5, .stepWall(host, by: -step))
+        case .thinLinks: add(end / 4, .thinLinks)
         case .brokenNode:
             for (time, fault) in Self.drawDefect(of: host, until: end, &random) { add(time, fault) }
         case .blackouts:

@@ -101,6 +101,25 @@ package struct Options: Sendable {
         drawRealism()
     }
 
+    /// A backlog needs many busy providers, and a horizon needs time for leases to end. Half of
+    /// these worlds have no other fault of links or nodes, so that the backlog alone is judged.
+    private mutating func addThinLinks(_ random: inout SplitMix64) {
+        if random.chance(500) {
+            faults.formIntersection([.checks, .drains, .kills, .traffic, .stores, .drift])
+        }
+        faults.remove(.goNodes)
+        faults.formUnion([.slowLinks, .thinLinks])
+        (goNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
+        (providers, watchers) = (random.number(40...100), min(watchers, 3))
+        link.bytesPerSecondWhileThin = random.number(150...600)
+        seconds = max(seconds, random.number(100...180))
+        changeInterval = random.number(60...200) * TimeSpan.second
+    }
+
+    /// Beside thin links, most providers are in the first zone and write all the time. The other
+    /// providers live on heartbeats, which have to pass that backlog.
+    func isBusy(provider: Int) -> Bool { faults.contains(.thinLinks) && provider >= 15 }
+
     /// Each link has at least twice the bandwidth that these small clusters use at rest.
     private mutating func drawRealism() {
         var random = SplitMix64(seed: seed, stream: 14)
@@ -204,6 +223,9 @@ package struct Options: Sendable {
         case .brokenNode: addBrokenNode()
         case .correctedClock: addCorrectedClock()
         case .slowLinks: faults.remove(.goNodes)
+        case .thinLinks:
+            if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
+            addThinLinks(&random)
         case .kills: if random.chance(500) { faults.formIntersection(CrashChecker.healthy) }
         default: break
         }
@@ -267,12 +289,8 @@ package struct Options: Sendable {
     private var linkText: String {
         guard faults.contains(.slowLinks) else { return "" }
         return "links of \(link.roundTrip / TimeSpan.millisecond) ms, loss \(link.loss) of 1000, "
-            + "\(link.bytesPerSecond / 1_000) kB/s; "
-    }
-
-    /// What the guarantees add to their deadlines for sending the missed writes.
-    var sendingTime: TimeSpan {
-        faults.contains(.slowLinks) ? 2 * TimeSpan.second + 15 * link.roundTrip : .zero
+            + "\(link.bytesPerSecond / 1_000) kB/s"
+            + (faults.contains(.thinLinks) ? ", then \(link.bytesPerSecondWhileThin) B/s; " : "; ")
     }
 
     /// How long nodes refuse reads after a start, 0: not at all.
@@ -281,12 +299,12 @@ package struct Options: Sendable {
     /// How many writes an outbox holds; nil if it has room for all instances.
     var outboxMax: Int? { faults.contains(.tightLimits) && isOutboxTight ? 3 : nil }
 
-    /// How long a healthy cluster may take to agree.
+    /// How long a healthy cluster may take to agree, in `World.freeTime`.
     var convergenceBound: TimeSpan {
         // Two nodes that have lost each other find each other again through a third one. Each of
         // them is compared with the third one, and only then are the two compared with each other.
         let rejoining = faults.contains(.fewSeeds) ? 20 * TimeSpan.second : .zero
-        if goNodes.isEmpty { return 20 * TimeSpan.second + rejoining + sendingTime }
+        if goNodes.isEmpty { return 20 * TimeSpan.second + rejoining }
         // During its startup protection a Go node answers no reads of other nodes either.
         let protection = startupProtection > .zero ? GoNode.startupProtection : .zero
         return 20 * TimeSpan.second + rejoining + fetchAllInterval + protection

@@ -4,6 +4,7 @@ extension World {
         let all =
             [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults)
             + guarantees(options)
+            + (options.faults.contains(.thinLinks) ? [BatchChecker(), PacingChecker()] : [])
             + (options.faults.contains(.traffic) ? [TrafficChecker(), ShapingChecker()] : [])
             + (options.faults.isDisjoint(with: OvertakingChecker.unjudged)
                 ? [OvertakingChecker()] : [])

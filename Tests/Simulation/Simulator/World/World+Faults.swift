@@ -27,6 +27,9 @@ extension World {
                 now, Host.zoneName(from), isCut ? "cut" : "mended",
                 "towards \(Host.zoneName(to))")
             network.cutZone(from: from, to: to, isCut: isCut)
+        case .thinLinks:
+            trace.add(now, "", "thin", "are the links between zones")
+            slowLinks?.thinSince = now
         case .power(let loss, let isOff): switchPower(loss, isOff: isOff)
         case .crash(let host): end(hosts[host])
         case .stop(let host): if !hosts[host].isPaused { stop(hosts[host]) }

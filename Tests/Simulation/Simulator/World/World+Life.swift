@@ -73,6 +73,9 @@ extension World {
         settings.cluster.buckets = World.bucketCount
         // Small budgets spread the reviews of a small world over many steps.
         if options.seed.isMultiple(of: 3) { settings.reviewsPerStepMax = 1 }
+        if options.faults.contains(.thinLinks) {
+            (settings.cluster.batchBytesMax, settings.cluster.batchCountMax) = (4_096, 64)
+        }
         if options.faults.contains(.tightLimits) {
             settings.wakesPerStepMax = 1
             settings.evictionsPerStepMax = 1

@@ -5,6 +5,9 @@ import DiscoveryGoNodes
 extension World {
     /// Sends a call of a node to another one.
     func send(_ call: NodeCall, from host: Host) {
+        var call = call
+        // Simulated records are so alike that no backlog of them would outlast compression.
+        if slowLinks?.isThin == true { call.isCompressed = false }
         host.calls[call.id] = call
         trace.fold(call.id)
         trace.fold(Signature.of(call.request))

@@ -91,6 +91,7 @@ extension World {
                     request: NodeRequest(request.content), timeout: request.timeout)
                 if case .exchange(_, let version) = request.content { call.version = version }
                 call.isCompressed = request.isCompressed
+                call.limit = now + ClusterSettings().callDurationMax
                 send(call, from: host)
             // The node takes the reply in a step of its own, because this one may have more
             // effects.

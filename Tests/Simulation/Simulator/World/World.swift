@@ -99,9 +99,9 @@ package final class World {
         case .segmentSent(let transfer): advance(transfer)
         case .timedOut(let host, let incarnation, let call):
             if let open = hosts[host].calls[call], let last = open.lastProgress,
-                last + open.timeout > now
+                case let end = min(last + open.timeout, open.limit), end > now
             {
-                return queue.push(event, at: last + open.timeout)
+                return queue.push(event, at: end)
             }
             let reply = PeerAnswer(node: nil, outcome: .noAnswer("no answer in time"))
             replied(hosts[host], incarnation, call, reply)
@@ -133,6 +133,7 @@ package final class World {
         healedAt = now
         trace.add(now, "", "heal", "all faults end")
         network.heal()
+        slowLinks?.thinSince = nil
         for index in providers.indices { providers[index].offSince = nil }
         for host in hosts {
             (host.isHalfOpen, host.defect) = (false, nil)
@@ -153,8 +154,8 @@ package final class World {
             batch.inputs.append(.ticked)
             step(host, batch)
         }
-        let due = max(healedAt, lastChange) + options.convergenceBound
-        if now < due { return queue.push(.mustHaveConverged, at: due) }
+        let left = options.convergenceBound - freeTime(since: max(healedAt, lastChange))
+        if left > .zero { return queue.push(.mustHaveConverged, at: now + left) }
         phase = .settled
         see(.mustHaveConverged)
         // A poll that was lost is given up, and the next one may be held for the full time again.

@@ -1,0 +1,91 @@
+import DiscoveryCore
+import DiscoveryGoNodes
+
+/// Checks the batches that a node sends to another zone. After a failed batch the node begins with
+/// a small batch, and a backlog of writes does not starve the heartbeats.
+final class BatchChecker: Checker {
+    let name = "batches"
+
+    private struct Flow {
+        /// Whether a batch has failed, and no work has been delivered since.
+        var hasFailed = false
+        /// The full batches in a row, sent while heartbeats waited and none were under way.
+        var starving = 0
+    }
+
+    /// The least window. Each lane may exceed its share by one record.
+    private static let window = 1_024
+    private static let lanes = 4
+    /// What a record counts for, besides its key and its content.
+    private static let recordBytes = 48
+    /// Express batches have no heartbeats, and several may pass one slow batch.
+    private static let starvingMax = 5
+
+    /// By host and address.
+    private var flows: [Int: [String: Flow]] = [:]
+
+    func see(_ observation: Observation, _ world: World) -> String? {
+        switch observation {
+        case .started(let host): flows[host.index] = [:]
+        case .replied(let host, let call, let reply):
+            guard case .exchange(let exchange) = call.request else { break }
+            var flow = flows[host.index]?[call.address] ?? Flow()
+            switch (exchange, reply.outcome) {
+            case (.changes, .noAnswer(_)):
+                flow.hasFailed =
+                    world.report(of: call.address, at: host)?.isReachable == true
+                    || flow.hasFailed
+            case (.compare, _), (_, .noAnswer(_)): break
+            case (.changes(let changes), _)
+            where changes.records.isEmpty && changes.renewals.isEmpty:
+                break
+            default: flow.hasFailed = false
+            }
+            flows[host.index]?[call.address] = flow
+        case .sent(let host, let call):
+            guard case .exchange(.changes(let changes)) = call.request,
+                world.host(at: call.address)?.zone != host.zone
+            else { break }
+            return judge(changes, to: call.address, host, world).map {
+                "\(host.name) sends \(world.name(of: call.address)) \($0)"
+            }
+        default: break
+        }
+        return nil
+    }
+
+    private func judge(_ changes: Changes, to address: String, _ host: Host, _ world: World)
+        -> String?
+    {
+        var flow = flows[host.index]?[address] ?? Flow()
+        defer { flows[host.index]?[address] = flow }
+        let sizes = changes.records.map {
+            $0.key.packed.count + Self.recordBytes + ($0.state?.content.packed.count ?? 0)
+        }
+        let size = sizes.reduce(0, +)
+        if flow.hasFailed, size > Self.window + Self.lanes * (sizes.max() ?? 0) {
+            return "\(size) bytes at once, although the last call has failed"
+        }
+        if host.calls.values.contains(where: { $0.address == address && $0.request.hasRenewals }) {
+            flow.starving = 0
+        } else if size >= Self.window {
+            let waits = world.report(of: address, at: host)?.renewalsQueued ?? 0 > 0
+            flow.starving = waits ? flow.starving + 1 : 0
+        }
+        guard flow.starving > Self.starvingMax else { return nil }
+        return "\(flow.starving) full batches in a row without the heartbeats that wait"
+    }
+}
+
+extension World {
+    /// What the host shows an operator of one peer.
+    func report(of address: String, at host: Host) -> PeerReport? {
+        host.own?.node.peerReports(at: host.clock.moment(at: now)).first { $0.address == address }
+    }
+}
+
+extension NodeRequest {
+    fileprivate var hasRenewals: Bool {
+        if case .exchange(.changes(let changes)) = self { !changes.renewals.isEmpty } else { false }
+    }
+}
