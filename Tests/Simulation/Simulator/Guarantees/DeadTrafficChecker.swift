@@ -10,6 +10,10 @@ final class DeadTrafficChecker: Checker {
     let seesSteps = true
 
     private static let bound = 15 * TimeSpan.second
+    /// A node reviews every second whether an app fails open.
+    private static let review = 2 * TimeSpan.second
+    /// When failing open ends, the nodes check an unreachable instance once more.
+    private static let recheck = 5 * TimeSpan.second
     /// The 30 s, and the time that all nodes take to find and tell that they miss the zone.
     private static let zoneLoss = 55 * TimeSpan.second
     private let facts: Facts
@@ -70,7 +74,7 @@ final class DeadTrafficChecker: Checker {
         if dead.count == listed.count {
             return "lists only dead instances, and keeps out \(Names.text(living.key))"
         }
-        if world.now - since > Self.bound,
+        if world.freeTime(since: since) > Self.review + Self.recheck,
             healthy.count(where: { !excluded.contains($0.key) }) * 4 >= all.count - excluded.count,
             let gone = dead.first(where: { isUnreachable($0, at: host, world) })
         {
@@ -105,7 +109,7 @@ final class DeadTrafficChecker: Checker {
     /// Whether the host has had the time to find that the provider is not healthy.
     private func isKnownDead(_ provider: Provider, at host: Host, _ world: World) -> Bool {
         guard provider.isOff else { return false }
-        let (profile, calm) = (provider.profile, world.now - facts.lastRewiring)
+        let (profile, calm) = (provider.profile, world.freeTime(since: facts.lastRewiring))
         if world.hosts.allSatisfy({ $0.zone != provider.zone || !$0.isRunning }) {
             return calm > Self.zoneLoss + (profile.patience(usual: world.options.lease) ?? .zero)
         }
@@ -130,6 +134,6 @@ final class DeadTrafficChecker: Checker {
         // The app fails open until the heartbeats of its other instances have come, and the
         // instance is then checked anew.
         if time < lease { time += lease / 3 + TimeSpan.second * Int(profile.ttl ?? 0) }
-        return world.now - facts.lastRewiring > time + Self.bound + more
+        return world.freeTime(since: facts.lastRewiring) > time + Self.bound + more
     }
 }
