@@ -9,6 +9,8 @@ final class BatchChecker: Checker {
     private struct Flow {
         /// Whether a batch has failed, and no work has been delivered since.
         var hasFailed = false
+        /// The node gives up all calls at one failure, and ignores how the earlier calls end.
+        var lastFailure = TimeSpan.min
         /// The full batches in a row, sent while heartbeats waited and none were under way.
         var starving = 0
     }
@@ -30,17 +32,19 @@ final class BatchChecker: Checker {
         case .replied(let host, let call, let reply):
             guard case .exchange(let exchange) = call.request else { break }
             var flow = flows[host.index]?[call.address] ?? Flow()
+            let sent = call.limit - ClusterSettings().callDurationMax
             switch (exchange, reply.outcome) {
-            case (.changes, .noAnswer(_)):
-                flow.hasFailed =
-                    world.report(of: call.address, at: host)?.isReachable == true
-                    || flow.hasFailed
+            case (.changes, .noAnswer(_)) where sent >= flow.lastFailure:
+                if world.report(of: call.address, at: host)?.isReachable == true {
+                    flow.hasFailed = true
+                }
             case (.compare, _), (_, .noAnswer(_)): break
             case (.changes(let changes), _)
             where changes.records.isEmpty && changes.renewals.isEmpty:
                 break
             default: flow.hasFailed = false
             }
+            if case .noAnswer(_) = reply.outcome { flow.lastFailure = world.now }
             flows[host.index]?[call.address] = flow
         case .sent(let host, let call):
             guard case .exchange(.changes(let changes)) = call.request,

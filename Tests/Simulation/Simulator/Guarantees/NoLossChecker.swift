@@ -8,6 +8,9 @@ final class NoLossChecker: Checker {
 
     private static let bound = 5 * TimeSpan.second
     private let facts: Facts
+    /// By provider: when a node last removed the instance for its failing checks. The provider
+    /// learns of the removal at its next heartbeat.
+    private var removals: [Int: TimeSpan] = [:]
 
     init(_ facts: Facts) { self.facts = facts }
 
@@ -15,6 +18,9 @@ final class NoLossChecker: Checker {
         guard case .stepped(let host) = observation else { return nil }
         for change in facts.changes where change.to == .absent {
             let profile = change.provider.profile
+            if profile.removeAfter != nil, profile.service == .flaky {
+                removals[change.provider.index] = world.now
+            }
             guard profile.isPermanent, profile.isSteady, profile.service == .healthy,
                 !change.provider.hasBeenOff
             else { continue }
@@ -45,6 +51,11 @@ final class NoLossChecker: Checker {
             })
         {
             starts.append(facts.firstHeardAfterHealing[provider.index])
+        }
+        if let removed = removals[provider.index],
+            let patience = provider.profile.patience(usual: world.options.lease)
+        {
+            starts.append(removed + patience / 3)
         }
         return starts.contains(nil) ? nil : starts.compactMap(\.self).max()
     }

@@ -6,8 +6,11 @@ extension FaultPlan {
     func drawTrafficRules(_ options: Options, _ random: inout SplitMix64) -> [(TimeSpan, Fault)] {
         let end = options.seconds * TimeSpan.second
         let hostCount = options.nodes.reduce(0, +)
-        // An order in a store begins again if the clock was set back.
-        let mayEndLate = options.faults.isSuperset(of: [.stores, .wallSteps])
+        // A rule in a store begins again if the clock was set back. A rule also ends late by the
+        // time that its message has spent on a thin link.
+        let mayEndLate =
+            options.faults.isSuperset(of: [.stores, .wallSteps])
+            || options.faults.contains(.thinLinks)
         func zone(_ random: inout SplitMix64) -> [UInt8] {
             Array(Host.zoneName(random.number(0...options.nodes.count - 1)).utf8)
         }

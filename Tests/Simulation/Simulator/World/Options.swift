@@ -99,6 +99,13 @@ package struct Options: Sendable {
         var outages = SplitMix64(seed: seed, stream: 13)
         if !faults.isEmpty, outages.chance(120) { addOutages(&outages) }
         drawRealism()
+        var thin = SplitMix64(seed: seed, stream: 19)
+        if nodes.count > 1, !faults.isEmpty,
+            faults.isDisjoint(with: [.brokenNode, .correctedClock]),
+            thin.chance(80)
+        {
+            addThinLinks(&thin)
+        }
     }
 
     /// A backlog needs many busy providers, and a horizon needs time for leases to end. Half of
