@@ -392,7 +392,7 @@ import Testing
             }
             return .body(newsJSON([("a", number, ["h\(number)"])]))
         }
-        // Of any eleven polls in a row, one has taken 50 ms or is followed by a pause of 50 ms.
+        // Any eleven polls in a row include a slow response or a pause, and so take 50 ms.
         #expect(time >= .milliseconds(3 * 50))
     }
 }

@@ -13,7 +13,7 @@ final class PacingChecker: Checker {
         var repaired: TimeSpan
     }
 
-    /// So many waiting writes are a backlog beyond doubt.
+    /// So many waiting writes are certainly a backlog.
     private static let backlog = 40
     private static let waitMax = 30 * TimeSpan.second
     /// The interval of comparisons, the wait, the last look at the backlog, and a slow ping.
