@@ -22,6 +22,26 @@ import Testing
         #expect(result.failure == nil, "\(Runner.report(result))")
     }
 
+    /// A page of conclusions for a follower that was replaced; a report that was long in transit; a
+    /// report that waits for a run in another zone.
+    @Test(arguments: [2419, 2344, 3989] as [UInt64])
+    func `a late message about checks does no harm`(seed: UInt64) {
+        let result = Runner.run(Options(seed: seed))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
+    /// A heartbeat at a node with an older version; many indirect checks over a long link.
+    @Test(arguments: [8152, 10137] as [UInt64])
+    func `a healthy instance returns in time after a partition`(seed: UInt64) {
+        let result = Runner.run(Options(seed: seed))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
+    @Test func `a rule outlives the old store that its node has started from`() {
+        let result = Runner.run(Options(seed: 13798))
+        #expect(result.failure == nil, "\(Runner.report(result))")
+    }
+
     @Test func `two releases do not fight over an evacuation at Go nodes`() {
         let result = Runner.run(Options(seed: 648))
         #expect(result.failure == nil, "\(Runner.report(result))")

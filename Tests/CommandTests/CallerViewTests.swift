@@ -14,9 +14,9 @@ import Testing
 
     private func rows(_ scheduler: String, zone: String?) throws -> [String] {
         let json = #"{"instances":\#(Self.instances),"scheduler":\#(scheduler)}"#
-        let data = try JSONTree.read(Array(json.utf8).span, "it")
+        let data = try API.App(partial: withNames(json))
         return CallerView.rows(data, zone: zone).map {
-            "\($0.instance["hostname"].text) \($0.weight)"
+            "\($0.instance.key.hostname) \($0.weight)"
         }
     }
 
@@ -63,7 +63,7 @@ import Testing
             #"{"instances":{"sh001":[{"hostname":"a","status":1,"metadata":{"weight":"#
             + #""9223372036854775807"}},{"hostname":"b","status":1}]}}"#
         let rows = CallerView.rows(
-            try JSONTree.read(Array(json.utf8).span, "it"), zone: zone)
+            try API.App(partial: withNames(json)), zone: zone)
         #expect(rows.map(\.weight) == [2_147_483_647, 1])
     }
 

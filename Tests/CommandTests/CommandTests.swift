@@ -167,9 +167,9 @@ import Testing
     }
 
     @Test func `what changed in a list is told instance by instance`() throws {
-        func data(_ instances: String) throws -> JSONTree {
+        func data(_ instances: String) throws -> JSONMap<API.App> {
             let text = #"{"a":{"instances":{"z":[\#(instances)]},"latest_timestamp":1}}"#
-            return try JSONTree.read(Array(text.utf8).span, "it")
+            return try JSONMap(json: try JSONTree.read(Array(withNames(text).utf8).span, "it"))
         }
         func instance(_ host: String, _ weight: Int) -> String {
             #"{"hostname":"\#(host)","status":1,"addrs":["http://h:1"],"#

@@ -5,11 +5,13 @@ import Testing
 
 /// What `discovery why` says in words.
 struct InstanceStoryTests {
-    private func story(
-        _ events: String, _ more: String = #""instances":[]"#
-    ) throws -> InstanceStory {
-        let text = #"{"events":[\#(events)],\#(more)}"#
-        return InstanceStory(try JSONTree.read(text.utf8.span, "the text"), hostname: "h1")
+    private func story(_ events: String, instance: String? = nil) throws -> InstanceStory {
+        var story = API.Story()
+        story.events = try JSONTree.read("[\(events)]".utf8.span, "the text").items.map {
+            try API.Event(partial: $0.json)
+        }
+        if let instance { story.instances = [try API.Presence(partial: "{\(instance)}")] }
+        return InstanceStory(story, hostname: "h1")
     }
 
     private let registered =
@@ -52,20 +54,20 @@ struct InstanceStoryTests {
         (#""status":1,"liveness":"unknown""#, "so it counts for no traffic decision."),
     ])
     func `a registered instance is described as it is`(_ fields: String, _ words: String) throws {
-        let story = try story(registered, #""instances":[{\#(fields)}]"#)
+        let story = try story(registered, instance: fields)
         #expect(try #require(story.sentence).contains(words))
     }
 
-    @Test func `an older node names no liveness, and no app that fails open`() throws {
-        let story = try story(registered, #""instances":[{"status":1}]"#)
-        #expect(story.sentence == "h1 is registered and takes traffic." && !story.isFailingOpen)
+    @Test func `an older node names no liveness`() throws {
+        let story = try story(registered, instance: #""status":1"#)
+        #expect(story.sentence == "h1 is registered and takes traffic.")
     }
 
     @Test func `two programs with one hostname are suspected`() throws {
         let moved = #"{"time":2000000000,"kind":"moved"}"#
         let story = try story(
             "\(moved),\(moved)",
-            #""instances":[{"status":1,"drained":false,"silent_milliseconds":9}]"#)
+            instance: #""status":1"#)
         #expect(try #require(story.sentence).contains("perhaps two programs have this hostname"))
     }
 

@@ -5,10 +5,14 @@ import Testing
 @testable import DiscoveryCommands
 
 struct PrintedEventsTests {
-    private func page(_ events: [String], gap: Bool = false, more: Bool = false) throws -> JSONTree
+    private func page(_ events: [String], gap: Bool = false, more: Bool = false) throws
+        -> API.EventPage
     {
-        let text = #"{"gap":\#(gap),"more":\#(more),"events":[\#(events.joined(separator: ","))]}"#
-        return try JSONTree.read(text.utf8.span, "the page")
+        var page = API.EventPage()
+        (page.events, page.hasGap, page.hasMore) = (
+            try events.map(API.Event.init(partial:)), gap, more
+        )
+        return page
     }
 
     @Test func `only the same change at the same time is a repeat`() throws {
@@ -20,7 +24,7 @@ struct PrintedEventsTests {
             #"{"time":1,"kind":"critical","hostname":"b"}"#,
         ]
         let taken = printed.take([try page(events)])
-        #expect(taken.map { "\($0["hostname"].text)\($0["time"].integer)" } == ["a1", "b1", "a2"])
+        #expect(taken.map { "\($0.hostname)\($0.time.nanoseconds)" } == ["a1", "b1", "a2"])
     }
 
     @Test func `an equal event is skipped only while the node gives past events`() throws {
@@ -35,11 +39,20 @@ struct PrintedEventsTests {
 
     @Test func `only events that no node remembers are forgotten`() throws {
         var printed = PrintedEvents()
-        func event(_ time: Int) -> String { #"{"time":\#(time)}"# }
-        for first in stride(from: 0, to: 2 * Event.countMax, by: 1_000) {
-            _ = printed.take([try page((first..<first + 1_000).map(event))])
+        func page(at times: some Sequence<Int>, gap: Bool = false) -> API.EventPage {
+            var page = API.EventPage()
+            page.hasGap = gap
+            page.events = times.map { time in
+                var event = API.Event()
+                event.time = WallTime(Int64(time))
+                return event
+            }
+            return page
         }
-        let again = printed.take([try page([0, Event.countMax].map(event), gap: true)])
-        #expect(again.map { $0["time"].integer } == [0])
+        for first in stride(from: 0, to: 2 * Event.countMax, by: 1_000) {
+            _ = printed.take([page(at: first..<first + 1_000)])
+        }
+        let again = printed.take([page(at: [0, Event.countMax], gap: true)])
+        #expect(again.map { $0.time.nanoseconds } == [0])
     }
 }

@@ -20,7 +20,11 @@ import Testing
     @Test func `unusual and wrong command lines end as they did`() throws {
         for row in try Released.rows("usage.txt") {
             let parsed = Parsed(row.dropFirst(2).map { $0 == "''" ? "" : $0 })
-            #expect([outcome(of: parsed), "\(parsed.warnings.count)"] == row.prefix(2), "\(row)")
+            // `--version` beside other words used to end a command that had not run with 0.
+            let isFalseSuccess =
+                row[0] == "version" && row.dropFirst(3).contains { $0 != "--version" }
+            let expected = [isFalseSuccess ? "exit-64" : row[0], row[1]]
+            #expect([outcome(of: parsed), "\(parsed.warnings.count)"] == expected, "\(row)")
         }
     }
 

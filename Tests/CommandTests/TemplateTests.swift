@@ -12,7 +12,7 @@ import Testing
             #"{"zone":"sh001","hostname":"h1","version":"v1","addrs":["\#(address)"],"#
             + #""metadata":\#(metadata)}"#
         return Template.Row(
-            app: "a", try JSONTree.read(Array(json.utf8).span, "it"), weight: weight,
+            app: "a", try API.Instance(partial: json), weight: weight,
             scheme: scheme)
     }
 

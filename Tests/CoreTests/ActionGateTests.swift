@@ -75,6 +75,74 @@ struct ActionGateTests {
         #expect(far[0].node.instanceCount < 2_000, "the backlog has not crossed yet")
     }
 
+    /// d2 has the action and the registrations, and none of them is in its outbox.
+    @Test(arguments: Action.allCases)
+    func `a repair brings no action before its app's registrations`(action: Action) {
+        release(at: near[0])
+        cluster.wait(3 * TimeSpan.second)
+        take(action)
+        cluster.settle()
+        func actionCount(for zone: String?) -> Int? {
+            let registry = near[1].node.registry
+            let keys = (0..<10).flatMap { [key("1-\($0)"), key("1-\($0)").drain] } + [split.key]
+            let entries = Entries(buckets: Set(keys.map(registry.bucket)).sorted(), zone: zone)
+            guard case .entries(let found)? = near[1].answer(.entries(entries), in: .v2) else {
+                return nil
+            }
+            return found.records.count { registry.isAction($0.key) }
+        }
+        #expect(actionCount(for: nil) == (action == .split ? 1 : 10), "a copy lacks nothing")
+        #expect(actionCount(for: "sh002") == 0)
+        cluster.kill("d1")
+        #expect(shortestList(within: 4) == 10)
+    }
+
+    @Test func `a heartbeat at another node brings no update early`() {
+        release(at: near[0])
+        cluster.wait(3 * TimeSpan.second)
+        take(.update)
+        cluster.settle()
+        let slow = cluster.transit
+        cluster.transit = { $0 == "d1" && $1.address.first == "e" ? nil : slow($0, $1) }
+        for number in 0..<10 { _ = near[1].renew("1-\(number)") }
+        #expect(shortestList(within: 15) == 10)
+    }
+
+    @Test func `a response to another zone's heartbeat brings no update early`() throws {
+        release(at: near[0])
+        let old = try #require(near[0].held("1-0"))
+        take(.update)
+        for isSameZone in [true, false] {
+            var changes = Changes(isSameZone: isSameZone)
+            changes.renew(old.key, version: old.version, silence: .zero)
+            #expect(near[0].hear(changes).newer.count == (isSameZone ? 1 : 0))
+        }
+    }
+
+    @Test func `a drain waits for the updates that put other instances into traffic`() {
+        let new = (0..<100).map { key("2-\($0)") }
+        near[0].steering(split, .end)
+        near[0].flood(100) { new[$0] }
+        _ = near[0].set(new.map { .init(key: $0, status: .waiting) })
+        cluster.wait(25 * TimeSpan.second)
+        _ = near[0].set(new.map { .init(key: $0, status: .up) })
+        _ = near[0].draining("1-0")
+        for _ in 0..<200 where far[0].held("1-0")?.isDrained != true {
+            cluster.wait(100 * TimeSpan.millisecond)
+        }
+        #expect(far[0].hostsInTraffic().count == 109 && far[0].held("1-0")?.isDrained == true)
+    }
+
+    @Test func `an action that is repeated takes no more room`() {
+        var gate = ActionGate()
+        gate.note(key("new"), countMax: 100, at: Instant(0))
+        for number in 0..<200 {
+            _ = gate.hold(.init(key: key("old"), waiting: [UInt64(number)]), countMax: 100)
+        }
+        #expect(gate.count == 2)
+        #expect(gate.settle([key("new")]).actions.map(\.waiting.count) == [1, 199])
+    }
+
     @Test func `the second step of a release does not travel in the place of the first`() {
         near[0].steering(.split(appKey("a.b")), .split(["2": 1]), isForced: true)
         cluster.wait(2 * TimeSpan.second)

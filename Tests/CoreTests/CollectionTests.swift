@@ -197,8 +197,7 @@ import Testing
     }
 
     private func table(_ settings: NodeSettings) -> Tombstones {
-        Tombstones(
-            lifetime: settings.tombstoneLifetime, countMax: settings.tombstonesMax, hashSeed: 1)
+        Tombstones(lifetime: settings.tombstoneLifetime, settings: settings, hashSeed: 1)
     }
 
     @Test func `the last records of one app displace none of another app`() throws {
@@ -245,6 +244,33 @@ import Testing
         let others = (0..<50).map { key("h\($0)") }
         for other in others { tombstones.bury(other, version: 1, isLasting: !areLasting, at: 0) }
         #expect(tombstones.count == 100 && Set(tombstones.keys).isSuperset(of: others))
+    }
+
+    @Test(arguments: [TimeSpan.second, 20 * TimeSpan.day])
+    func `a full table drops the older tombstones of other apps first`(age: TimeSpan) {
+        var settings = NodeSettings()
+        settings.tombstonesMax = 1_000
+        var tombstones = table(settings)
+        for number in 0..<1_000 {
+            let old = key("h\(number)", app: "app\(number % 500)")
+            tombstones.bury(old, version: 1, isLasting: true, at: 0)
+        }
+        let fresh = (0..<(age > .hour ? 900 : 400)).map { key("h\($0)") }
+        for key in fresh {
+            tombstones.bury(key, version: 2, isLasting: true, at: Instant(after: age))
+        }
+        #expect(Set(tombstones.keys).isSuperset(of: fresh) && tombstones.forgottenUntil == 1)
+    }
+
+    @Test func `an app that fills the table displaces no recent tombstone of another`() {
+        var settings = NodeSettings()
+        settings.tombstonesMax = 100
+        var tombstones = table(settings)
+        tombstones.bury(key("h", app: "quiet"), version: 1, isLasting: true, at: 0)
+        for host in 1...1_000 {
+            tombstones.bury(key("h\(host)"), version: 1, isLasting: true, at: Instant(Int64(host)))
+        }
+        #expect(tombstones.keys.contains(key("h", app: "quiet")))
     }
 
     @Test func `tombstones that come and go leave nothing to clean up, and the oldest goes first`()

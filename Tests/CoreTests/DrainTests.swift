@@ -380,4 +380,14 @@ extension TestNode {
     }
 
     fileprivate func undrain(_ host: String) -> DrainReport? { report(undraining(host)) }
+
+    @Test func `the end of a drain is an event although its instance is away`() {
+        let node = TestNode()
+        _ = node.register("h1")
+        _ = node.draining("h1", for: TimeSpan.second, isForced: true)
+        _ = node.cancel("h1")
+        node.wait(2 * TimeSpan.minute)
+        let kinds = node.node.snapshot(at: node.now).events.map(\.kind)
+        #expect(kinds == [.registered, .drained, .cancelled, .drainEnded])
+    }
 }

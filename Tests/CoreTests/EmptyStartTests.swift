@@ -59,9 +59,34 @@ import Testing
         _ = test.register("h1")
         let latest = test.latest()
         _ = test.cancel("h1")
-        #expect(test.take(test.poll([("a.b", latest)], .emptyIsChange)) == nil)
-        let own = test.poll([("a.b", latest)], [.emptyIsChange, .hasOwnList])
+        #expect(test.take(test.poll([("a.b", earlier)], .emptyIsChange)) == nil)
+        let own = test.poll([("a.b", earlier)], [.emptyIsChange, .hasOwnList])
         #expect(test.take(own)?.view?.hosts == [])
+        #expect(test.take(test.poll([("a.b", latest)], foreign))?.view?.hosts == [])
+    }
+
+    @Test(arguments: [false, true])
+    func `a recent list stays only while a peer may have its instances`(isCut: Bool) {
+        let cluster = TestCluster()
+        let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
+        cluster.wait(15 * TimeSpan.second)
+        if isCut { cluster.cut("d1", "d2") }
+        _ = nodes[1].register("h1")
+        cluster.wait(15 * TimeSpan.second)
+        let latest = nodes[1].latest()
+        if !isCut { _ = nodes[1].cancel("h1") }
+        cluster.wait(TimeSpan.second)
+        let poll = nodes[0].poll([("a.b", latest)], hold: TimeSpan.second, foreign)
+        cluster.wait(2 * TimeSpan.second)
+        #expect(nodes[0].take(poll)?.code == (isCut ? -500 : 0))
+    }
+
+    @Test func `a provider gets the catalog that consumers do not get`() {
+        heartbeat(byID)
+        var query = Query(.catalog(env: env))
+        #expect(test.take(ask(query))?.code == -500)
+        query.isOfProvider = true
+        #expect(test.take(ask(query))?.code == 0)
     }
 
     enum Sign: CaseIterable { case renewal, hostHeartbeat, idHeartbeat, poll, catalogWait, delta }
@@ -141,6 +166,9 @@ import Testing
     }
 
     @Test func `a held poll hears of an emptying only if it had this node's list`() {
+        let test = TestNode {
+            $0.cluster.configured = [.init(address: "unreachable", zone: "sh001")]
+        }
         _ = test.register("h1")
         _ = test.renew("lost")
         let own = test.poll([("a.b", test.latest())])

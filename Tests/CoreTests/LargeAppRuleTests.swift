@@ -120,6 +120,26 @@ struct LargeAppRuleTests {
     }
 
     @Test(arguments: [false, true])
+    func `a very large app is never empty, and returns within the budget`(isEvacuated: Bool) {
+        fill("1", count: 1, zone: "x")
+        fill("2", count: 6_000, zone: "y")
+        node.steer(
+            isEvacuated ? .zone("y") : split, isEvacuated ? .forAnHour : .split(["2": 0]),
+            isForced: true)
+        node.wait(TimeSpan.second)
+        let before = work
+        _ = node.cancel("1-0", zone: "x")
+        #expect(work - before <= 2 * TrafficReviews.workPerStep)
+        var counts: Set = [listed.count]
+        while !node.node.isTrafficSettled {
+            node.tick()
+            counts.insert(listed.count)
+        }
+        #expect(counts == [1_024, 6_000])
+        node.node.checkInvariants()
+    }
+
+    @Test(arguments: [false, true])
     func `most replacements neither walk the app nor change other weights`(warmsUp: Bool) {
         fill("1", count: 1_500)
         fill("2", count: 1_500)

@@ -119,6 +119,27 @@ import Testing
         #expect(causes == [[], []])
     }
 
+    @Test(arguments: ["DOWN", "OUT_OF_SERVICE"])
+    func `only the override that an instance has set for itself ends with it`(last: String) {
+        register(at: "d1", lease: "9s")
+        set(.init(key: Array(Orders.ownOverrideKey.utf8), value: Array("DOWN".utf8)), at: "d1")
+        order(.override, last, at: "d1")
+        rig.run(seconds: 100)
+        register(at: "d2", lease: "9s")
+        #expect(causes == (last == "DOWN" ? [[], []] : [[.override], [.override]]))
+    }
+
+    @Test(arguments: ["d1", "d2"])
+    func `a node that still has the predecessor does not revive its override`(keeper: String) {
+        rig.split(["d1"], ["d2"])
+        register(at: keeper, lease: "1h")
+        set(.init(key: Array(Orders.ownOverrideKey.utf8), value: Array("DOWN".utf8)), at: keeper)
+        order(.override, "DOWN", at: keeper)
+        register(at: keeper == "d1" ? "d2" : "d1", lease: "1h")
+        heal()
+        #expect(causes == [[], []])
+    }
+
     @Test func `a report does not bring back a service whose cancel it has missed`() {
         register(at: "d1")
         rig.split(["d1"], ["d2"])

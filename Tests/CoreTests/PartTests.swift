@@ -255,7 +255,8 @@ private func leases(slots: UInt32) -> Leases {
         store.append(key("a").drain, waiting: [7], since: now.now)
         var acknowledged: [[UInt64]] = []
         for isEmpty in [true, false] {
-            store.save(records(registry("a", "b")), time: now.wall, holdsAll: true, in: &now)
+            let head = Transaction(time: now.wall)
+            store.save(records(registry("a", "b")), head: head, holdsAll: true, in: &now)
             acknowledged.append(store.saved(isEmpty: isEmpty, pause: 0, at: now.now))
         }
         #expect(acknowledged == [[], [7]])

@@ -110,7 +110,9 @@ import Testing
     @Test func `a client that was between two polls when the last instance went is told at last`()
         throws
     {
-        let test = TestNode()
+        let test = TestNode {
+            $0.cluster.configured = [.init(address: "unreachable", zone: "sh001")]
+        }
         for host in ["h1", "h2"] { _ = test.register(host) }
         var poll = test.poll([("a.b", test.latest())])
         _ = test.cancel("h1")

@@ -57,7 +57,7 @@ struct SplitTests {
         node.steer(.zone("x"), .forAnHour)
         let effect = node.steer(subject, .split(["2": 0]))?.trafficReport?.effect
         #expect(node.hostsInTraffic() == ["1-0"])
-        #expect(effect?.split?.warnings.first?.hasPrefix("zone y is left without") == true)
+        #expect(effect?.warnings.contains { $0.hasPrefix("zone y is left without") } == true)
     }
 
     @Test func `a version whose instances are all unknown earns no share`() {

@@ -115,4 +115,19 @@ struct SplitUpdateTests {
         #expect(rig["d1"].take(rollback)?.trafficReport != nil)
         #expect(rig.nodes.allSatisfy { $0.splitInForce?.text == "version 2=0" })
     }
+
+    @Test func `an update finds a rollback behind hundreds of events`() {
+        let rig = CheckRig(["sh001": ["d1", "d2"]])
+        for version in ["1", "2"] { rig["d1"].deploy(version, count: 1) }
+        rig["d1"].steering(subject, .split(["2": 50]))
+        rig.run(seconds: 1)
+        rig.cluster.firewalls = ["d1>d2"]
+        rig["d1"].steering(subject, .split(["2": 0]))
+        for host in 0..<300 { _ = rig["d1"].registering("extra\(host)") }
+        var request = TrafficRequest(subject, .split(["3": 0]))
+        request.change = .update(by: nil)
+        let id = rig["d2"].send { id, _ in .requested(id, .steer(request)) }
+        rig.run(seconds: 0.1)
+        #expect(rig["d2"].take(id)?.refusalText.hasPrefix("a later split") == true)
+    }
 }

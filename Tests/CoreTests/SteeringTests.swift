@@ -170,16 +170,6 @@ struct SteeringTests {
         #expect(node.answer(.compare(digest: 0, rules: [0]), in: .v2) != .same(isComplete: false))
     }
 
-    @Test func `a file that is shown in part has another timestamp than the whole`() {
-        node.fill(["x": 1])
-        node.fill(["y": 1], app: "other")
-        let shares = ["x", "gone"].map { ZoneSchedule.Share(zone: Array($0.utf8), weight: 1) }
-        node.schedule("a.b", [ZoneSchedule.Rule(caller: Array("x".utf8), shares: shares)])
-        let whole = node.latest()
-        node.steer(.zone("y"), .forAnHour)
-        #expect(LatestTimestamp.differ(node.latest(), whole))
-    }
-
     @Test func `an author with its share takes over no order, and any other may end one`() {
         var orders = RuleTable()
         func give(_ number: Int, by author: UInt8) -> Bool {

@@ -25,6 +25,9 @@ import Testing
     }
 
     @Test func `a node that has just started gives an empty list only to a client without one`() {
+        let test = TestNode {
+            $0.cluster.configured = [.init(address: "unreachable", zone: "sh001")]
+        }
         #expect(test.take(test.poll([("a.b", 0)], .emptyIsChange))?.view?.instanceCount == 0)
         _ = test.register("h1")
         let full = test.latest()
@@ -62,5 +65,21 @@ import Testing
             #expect(views.map(\.app) == [appKey("a.b")])
             #expect(missing == names.map { MissingApp(appKey($0)) })
         }
+    }
+
+    @Test func `a restart ends only the waits that ask for it, and heartbeats end none for long`() {
+        let node = TestNode()
+        _ = node.register("h")
+        let woken = (0..<12).map { _ in
+            let polls = [.endsAtRestart, .plain].map {
+                node.poll([("a.b", node.latest())], hold: 29 * TimeSpan.second, $0)
+            }
+            node.wait(TimeSpan.second)
+            _ = node.register("h")
+            node.wait(40 * TimeSpan.second)
+            return polls.map { node.take($0)?.code == 0 }
+        }
+        #expect(woken.map { $0[0] } == (0..<12).map { $0 < 8 })
+        #expect(woken.allSatisfy { !$0[1] })
     }
 }

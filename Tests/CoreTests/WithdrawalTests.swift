@@ -73,4 +73,21 @@ struct WithdrawalTests {
         other.wait(30 * TimeSpan.second)
         #expect(other.node.held(sent.key)?.liveness == .unknown)
     }
+
+    @Test func `a bilibili node that has restarted is told that an app's last instance is up`()
+        throws
+    {
+        let go = cluster.record("go", isGo: true)
+        let node = cluster.start("d1", seeds: ["go"])
+        _ = node.register("h")
+        _ = node.draining("h", isForced: true)
+        cluster.wait(5 * TimeSpan.second)
+        let copied = try #require(node.held("h"))
+        _ = node.register(
+            "go", app: "infra.discovery", addrs: ["http://go"], sender: .ownZone,
+            version: RecordVersion(node.now.wall.nanoseconds))
+        cluster.wait(TimeSpan.second)
+        let sent = try #require(go.records.last { $0.key == key("h") })
+        #expect(sent.version > copied.version && sent.state?.statusForGoNodes == .up)
+    }
 }

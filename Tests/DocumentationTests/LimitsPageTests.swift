@@ -81,6 +81,7 @@ import Testing
                     RuleTable.countMax, RuleTable.countMax / 2, RuleTable.perAppMax,
                     RuleTable.countMax, Evacuations.countMax,
                 ],
+                "cleared or expired": [times(TimeSpan.day, in: OperatorRule.grace)],
                 "tombstones": [
                     settings.node.tombstonesMax,
                     times(TimeSpan.hour, in: settings.node.tombstoneLifetime),
@@ -88,7 +89,10 @@ import Testing
                 ],
                 "zones with": [ZoneNumbers.countMax], "overdue": [Vacancies.countMax],
                 "pairs": [Census.placesMax], "unwritten log lines": [LogQueue.bytesMax >> 20],
-                "scheduler files": [SchedulerFiles.defaultFilesMax, ScheduleReader.bytesMax >> 10],
+                "scheduler files": [
+                    SchedulerFiles.defaultFilesMax, ScheduleReader.fileBytesMax >> 20,
+                    ScheduleReader.bytesMax >> 10,
+                ],
             ])
     }
 

@@ -65,9 +65,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         // Closed by the server first, so that its side waits for the rest of the connection.
         #expect(first.exchange("GET /closing HTTP/1.1\r\nHost: h\r\n\r\n").contains("200 OK"))
         first.stop()
-        // A process that another test is starting holds the listener until its exec.
-        try #require(eventually { TestSocket.connectError(port: port) == ECONNREFUSED })
-        let second = try TestServer(loops: loops, listeners: [deferred(port: port)])
+        let second = try start(loops: loops, with: deferred(port: port))
         #expect(throws: taken(port)) {
             try TestServer(loops: loops, listeners: [deferred(port: port)])
         }
@@ -93,7 +91,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         _ = unsafe SocketAddress.literal("127.0.0.1", port: 0)?.read { unsafe bind(other, $0, $1) }
         let bound = unsafe SocketAddress.written { unsafe getsockname(other, $0, $1) }
         let port = try #require(bound).port
-        let server = try TestServer(listeners: [deferred(port: port)])
+        let server = try start(with: deferred(port: port))
         setOption(other, SOL_SOCKET, SO_REUSEADDR, 0)
         let told = DispatchSemaphore(value: 0)
         server.group.handles[0].openListeners { areOpen in if !areOpen { told.signal() } }
@@ -102,8 +100,11 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         #expect(failed.listenersNotOpened == 1)
         #expect(TestSocket.connectError(port: server.port) == ECONNREFUSED)
         close(other)
-        server.group.handles[0].openListeners()
-        try #require(eventually { TestSocket.connectError(port: server.port) == 0 })
+        let isOpen = eventually {
+            server.group.handles[0].openListeners()
+            return TestSocket.connectError(port: server.port) == 0
+        }
+        try #require(isOpen)
         #expect(server.connect().sendAndReceive(get)?.status == 200)
     }
 
@@ -112,7 +113,17 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
         let port = server.port
         server.stop()
         #expect(TestSocket.connectError(port: port) == ECONNREFUSED)
-        _ = try TestServer(listeners: [ListenerConfiguration(host: "127.0.0.1", port: port)])
+        _ = try start(with: ListenerConfiguration(host: "127.0.0.1", port: port))
+    }
+
+    /// A process that another test is starting holds each closed socket until its exec.
+    private func start(loops: Int = 1, with listener: ListenerConfiguration) throws -> TestServer {
+        var result: Result<TestServer, any Error> = .failure(taken(listener.port))
+        _ = eventually {
+            result = Result { try TestServer(loops: loops, listeners: [listener]) }
+            return if case .success = result { true } else { false }
+        }
+        return try result.get()
     }
 
     private func taken(_ port: UInt16) -> LoopError {

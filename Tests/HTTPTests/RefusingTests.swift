@@ -85,8 +85,8 @@ private let post = "POST / HTTP/1.1\r\nHost: h\r\n"
             "a request may have at most 4096 chunks"
         ),
         (
-            "a large head", "GET /\(String(repeating: "x", count: 20_000)) HTTP/1.1\r\n", 400,
-            "the headers have more than 16384 bytes"
+            "a large head", "GET /\(String(repeating: "x", count: 70_000)) HTTP/1.1\r\n", 400,
+            "the headers have more than 65536 bytes"
         ),
     ]
 

@@ -36,6 +36,8 @@ extension SmokeTests {
         }
 
         @Test func `a provider that stops to renew is gone after its lease`() throws {
+            // A stall before the wait counts towards the lease too.
+            let began = ContinuousClock.now
             for host in ["a", "b"] { #expect(try node.register(host).code == 0) }
             var consumer = try Consumer(node)
             #expect(try consumer.next() == ["a", "b"])
@@ -49,7 +51,7 @@ extension SmokeTests {
                 }
             }
             #expect(try consumer.next() == ["a"])
-            #expect(waited > 1.5 && waited < 4, "\(waited) s")
+            #expect(began.duration(to: .now) > .seconds(1.5) && waited < 4, "\(waited) s")
             #expect(try node.post("/discovery/renew", Form.key("b")).code == -404)
             #expect(try node.metric("discovery_evicted_total") == 1)
         }

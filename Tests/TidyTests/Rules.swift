@@ -33,7 +33,7 @@ enum Rules {
         var violations: [Violation] = []
         // Recorded bytes and tables in prose cannot be wrapped.
         let isExempt =
-            [".md", ".json"].contains(where: file.path.hasSuffix)
+            [".md", ".json", ".jsonl"].contains(where: file.path.hasSuffix)
             || file.path.contains("/Fixtures/")
         for (index, line) in file.lines.enumerated() where !isExempt && line.count > columnsMax {
             // swift-format checks the columns of code, but not those of comments and strings.

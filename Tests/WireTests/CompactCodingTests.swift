@@ -42,6 +42,8 @@ struct CompactCodingTests {
     @Test func `a response describes the responder's links`() throws {
         var (reply, written) = (ChangesReply(), [UInt8]())
         (reply.unsteady, reply.isStuttering, reply.backlogZones) = (["d2:1", "d3:1"], true, ["z"])
+        reply.forgottenUntil = RecordVersion(7)
+        (reply.formerName, reply.lacksHistory, reply.lacksRemovals) = ("shop", true, true)
         ExchangeWriter.append(ExchangeReply.changes(reply), in: .v2, to: &written)
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }

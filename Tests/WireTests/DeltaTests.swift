@@ -19,7 +19,9 @@ private final class WiredNode {
         now = Moment(
             wall: .epoch + 1_700_000_000 * TimeSpan.second, monotonic: Instant(after: TimeSpan.hour)
         )
-        node = Node(settings: settings, id: NodeID(id), seed: id, now: now)
+        node = Node(
+            settings: settings, id: NodeID(id), seed: id, now: now,
+            scheduleFormat: ScheduleFormat(.object))
         now.monotonic += TimeSpan.day
     }
 
@@ -59,7 +61,8 @@ private final class WiredNode {
     }
 
     func schedule(weight: Int64) throws {
-        let rule = ZoneSchedule.Rule(caller: [122], shares: [.init(zone: [122], weight: weight)])
+        let zone = Array("z0".utf8)
+        let rule = ZoneSchedule.Rule(caller: zone, shares: [.init(zone: zone, weight: weight)])
         let schedule = ZoneSchedule(rules: [rule]) { _ in Array("[\(weight)]".utf8) }
         var batch = Batch()
         let app = try #require(AppKey(env: Array("dev".utf8), appid: [97]))

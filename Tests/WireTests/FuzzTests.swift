@@ -132,9 +132,11 @@ import Testing
             #expect(OperatorRule.Subject(request.subject.key) == request.subject)
             checkText(request.rule.reason + request.rule.shares.flatMap(\.zone))
         case .orders(let app): if let app { checkKey(app.packed, 2) }
-        case .nodes, .drains: break
+        case .examine(.edit(let registration)): check(.register(registration), batch)
+        case .examine(.registered(let app)), .examine(.unchecked(let app)): checkKey(app.packed, 2)
+        case .nodes, .drains, .status: break
         case .exchange(let exchange, _): check(exchange)
-        case .inspect, .status: Issue.record("no request means that")
+        case .inspect: Issue.record("no request means that")
         }
     }
 

@@ -223,8 +223,8 @@ import Testing
                 Request(
                     .fetchs,
                     query: "env=e&status=1&appid="
-                        + String(repeating: "a,", count: 201)))
-                == "appid may be given at most 200 times, got 201")
+                        + String(repeating: "a,", count: 1_001)))
+                == "appid may be given at most 1000 times, got 1001")
     }
 
     @Test(arguments: ["%00", "a%0Ab", "%7F", "%1b[31m", "\t"])

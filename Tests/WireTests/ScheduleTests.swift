@@ -15,7 +15,7 @@ import Testing
     private func parse(
         _ json: String, _ shape: SchedulerShape = .object
     ) throws(Rejection) -> Scheduled {
-        try ScheduleReader.read(bytes(json).span, shape: shape)
+        try ScheduleReader.read(bytes(json).span, shape: shape).schedules[0]
     }
 
     private func problem(_ json: String) -> String {
@@ -90,7 +90,7 @@ import Testing
     @Test(arguments: [
         ("", "the file is not valid JSON: line 1, column 1"),
         ("{", "the file is not valid JSON: line 1, column 2"),
-        ("[]", "the file is a list; it must be an object with app_id, env and clients"),
+        ("[[]]", "item 1: the item is a list; it must be an object with app_id, env and clients"),
         ("{}", "app_id is missing; it must be a name of at most 255 bytes"),
         (#"{"app_id": "a"}"#, "env is missing; it must be a name of at most 255 bytes"),
         (#"{"app_id": "a", "env": "e"}"#, "clients is missing; it must be an object like"),
@@ -189,7 +189,8 @@ import Testing
             let source = bytes(Bool.random(using: &random) ? ScheduleTests.file : list)
             let file = FuzzTests.mutated(source, &random)
             do throws(Rejection) {
-                let found = try ScheduleReader.read(file.span, shape: .object)
+                guard let found = try ScheduleReader.read(file.span, shape: .object).schedules.first
+                else { continue }
                 taken += 1
                 guard let schedule = found.schedule else { continue }
                 let clients = text(schedule.encoded).dropFirst().dropLast()

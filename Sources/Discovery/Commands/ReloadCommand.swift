@@ -37,7 +37,8 @@ struct ReloadCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func carryOut() throws(CommandFailure) {
-        let caller = try RegistryConnection(try NodeOptions.adminAddresses(admin))
+        let caller = try RegistryConnection(
+            try NodeOptions.adminAddresses(admin), until: try .usual(seconds: nil))
         for address in caller.nodes {
             let text = String(try caller.page("/reload", at: address, method: .post).dropLast())
             let lines = text.split(separator: "\n").map(String.init)

@@ -24,5 +24,12 @@ struct DiscoveryCommand: ParsableCommand {
             ServeCommand.self, CheckConfigCommand.self, ClientCommands.reload, TokenCommand.self,
             ClientCommands.forward,
         ],
-        groupedSubcommands: ClientCommands.groups, aliases: Aliases.flags)
+        groupedSubcommands: ClientCommands.groups, aliases: Aliases.flags,
+        hints: [
+            "deregister": "cancel", "unregister": "cancel", "remove": "cancel", "delete": "cancel",
+            "update": "set", "list": "apps", "services": "apps", "instances": "fetch",
+            "search": "fetch", "get": "fetch", "history": "events", "problems": "status",
+            "health": "status", "members": "nodes", "start": "serve", "agent": "serve",
+            "rollback": "split update", "version": "--version",
+        ])
 }

@@ -105,6 +105,10 @@ package struct ProtocolContext: Sendable {
     package var status: @Sendable (NodeFacts) -> NodeStatus = {
         NodeStatus($0, name: "", version: "")
     }
+    /// The programs whose heartbeat a node has refused while it withholds lists. Micronaut
+    /// registers again only if the list of services lacks its name, so each refusal lets one read
+    /// through.
+    package let refusedProviders = RecentRefusals<UInt64>()
     /// Whether an operator's action on the admin listener needs a token.
     package var needsOperatorToken: @Sendable () -> Bool = { false }
 
@@ -120,17 +124,19 @@ package struct ProtocolContext: Sendable {
         region: [UInt8] = [], version: [UInt8] = [], addrs: [[UInt8]],
         metadata: [InstanceContent.Entry] = []
     ) throws(Rejection) -> InstanceContent {
+        // Later changes are `set`s, which need room below their limit.
+        let sizeMax = node.metadataBytesMax / 5 * 4
         let content = HeldContent.make(
             region: region, version: version, addrs: addrs, metadata: metadata, wire.limits)
-        guard let content else {
-            throw Rejection(
-                "the instance has no address, too many addresses, or too long or invalid texts")
-        }
-        // Later changes are `set`s, which need room below their limit.
-        let (size, sizeMax) = (content.metadataSize.bytes, node.metadataBytesMax / 5 * 4)
+        let size =
+            content?.metadataSize.bytes ?? metadata.reduce(0) { $0 + $1.key.count + $1.value.count }
         guard size <= sizeMax else {
             throw Rejection(
                 "tags, metadata and checks may have \(sizeMax) bytes together, got \(size)")
+        }
+        guard let content else {
+            throw Rejection(
+                "the instance has no address, too many addresses, or too long or invalid texts")
         }
         return content
     }

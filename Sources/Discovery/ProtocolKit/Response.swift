@@ -16,7 +16,8 @@ package struct Response: Sendable {
 
     package init(status: Int, text: String) {
         self.init(
-            ResponseHead(status: status, contentType: ResponseHead.text),
+            ResponseHead(
+                status: status, contentType: text.isEmpty ? ResponseHead.empty : ResponseHead.text),
             SharedBody(Array(text.utf8)))
     }
 
@@ -74,6 +75,8 @@ package final class ResponseHead: Sendable {
     }
 
     package static let json = "application/json; charset=utf-8"
+    /// For a response without a body, which has no `Content-Type`.
+    package static let empty = ""
     package static let text = "text/plain; charset=utf-8"
 
     private static let reasons = [
@@ -90,7 +93,7 @@ extension Outcome {
         switch self {
         case .done: 204
         case .renewed, .apps, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status:
+            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status, .examined:
             200
         case .unchanged: 304
         case .refused(.invalid, _): 400
@@ -108,7 +111,10 @@ package struct StatusEncoder: ResponseEncoder {
     package init() {}
 
     package func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-        if case .refused(_, let message) = outcome { body.bytes += "\(message)\n".utf8 }
+        guard case .refused(_, let message) = outcome else {
+            return ResponseHead(status: outcome.httpStatus, contentType: ResponseHead.empty)
+        }
+        body.bytes += "\(message)\n".utf8
         return ResponseHead(status: outcome.httpStatus, contentType: ResponseHead.text)
     }
 }

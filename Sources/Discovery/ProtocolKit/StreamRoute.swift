@@ -66,6 +66,8 @@ package struct Subscription {
     package let target: Result<Target, Rejection>
     /// The newest timestamp that the client has from an earlier stream; 0 if it has none.
     package let known: Int64
+    /// Whether the response changes with the restart of an instance.
+    package var followsRestarts = false
 
     package init(_ name: Name, _ target: Result<Target, Rejection>, known: Int64) {
         (self.name, self.target, self.known) = (name, target, known)

@@ -1,6 +1,7 @@
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// Carries out the commands `serve`, `check-config` and `token`.
 package enum Server {
@@ -35,19 +36,8 @@ package enum Server {
         let rights = loaded.configuration.auth.file
         if !rights.isEmpty { _ = try Principals(try ConfigurationFile(path: rights)) }
         _ = try NodeTLS.read(loaded.configuration.tls)
-        let scheduler = loaded.configuration.scheduler
-        if !scheduler.folder.isEmpty {
-            var files = SchedulerFiles(folder: scheduler.folder, shape: scheduler.shape)
-            let problems = files.look().news.compactMap { news in
-                if case .wrong(let path, let problem, _) = news {
-                    ConfigurationError.unreadable(path: path, reason: problem)
-                } else {
-                    nil
-                }
-            }
-            if !problems.isEmpty { throw ConfigurationProblems(all: problems) }
-        }
         return loaded.effective.map(\.description)
+            + (try checkSchedules(loaded.configuration.scheduler))
             + loaded.configuration.advice.map { "# advice: \($0)" }
             + loaded.deprecations.map { "# warning: \($0)" }
             + loaded.ignoredKeys.map {
@@ -88,6 +78,30 @@ package enum Server {
     ) throws(ConfigurationProblems) -> String {
         try PrincipalsEdit.adding(
             made.token, lines: made.lines, hasRights: hasRights, to: text, path: path)
+    }
+
+    /// Returns comments on the files. A folder that no setting names stops no start.
+    private static func checkSchedules(_ settings: SchedulerSettings) throws(ConfigurationProblems)
+        -> [String]
+    {
+        if settings.folder.isEmpty { return [] }
+        var files = settings.files
+        var (problems, comments): ([ConfigurationError], [String]) = ([], [])
+        for news in files.look().news {
+            switch news {
+            case .wrong(let path, let problem, _) where settings.isImplied:
+                comments.append("# ignored: \(path): \(problem)")
+            case .wrong(let path, let problem, _):
+                problems.append(.unreadable(path: path, reason: problem))
+            case .ignored(let path):
+                comments.append("# ignored: \(path), because its name does not end in .json")
+            case .taken, .dropped: break
+            }
+        }
+        if !problems.isEmpty { throw ConfigurationProblems(all: problems) }
+        return ["# schedules from files: \(files.inEffect.count)"]
+            + comments.map { Message.shown($0) }
+            + (files.needsShape ? ["# warning: \(SchedulerSettings.shapeAdvice)"] : [])
     }
 
     private static func load(

@@ -20,8 +20,8 @@ package enum Backup {
     package static func exists(_ path: String) -> Bool { Files.status(path) != nil }
 
     /// Replaces an earlier backup only when the new one is complete. If the earlier one has a
-    /// running drain or order of which the new one knows nothing, the node has lost data: that
-    /// backup then stays under the path that is returned.
+    /// permanent instance, a drain or a rule of which the new one knows nothing, the node may have
+    /// lost data: that backup then stays under the path that is returned.
     @discardableResult
     package static func write(_ stored: Transaction, to path: String) throws(StoreError) -> String?
     {
@@ -33,7 +33,10 @@ package enum Backup {
         }
         try Files.refuseSpecial(path)
         var kept: String?
-        if let earlier = backup(at: path), hasOrder(earlier.stored, unknownTo: stored) {
+        if let earlier = backup(at: path),
+            hasOrder(earlier.stored, unknownTo: stored)
+                || hasPermanentInstance(earlier.stored, unknownTo: stored)
+        {
             let name = "\(path).\((stored.time - .epoch) / TimeSpan.second)"
             try StoreFile.create(name, earlier, in: .current)
             kept = name
@@ -61,11 +64,23 @@ package enum Backup {
         }
     }
 
+    /// A deregistered instance has a tombstone, so that is known too.
+    private static func hasPermanentInstance(_ earlier: Transaction?, unknownTo stored: Transaction)
+        -> Bool
+    {
+        var unknown = Set((earlier?.rows ?? []).lazy.filter(\.isPermanentInstance).map(\.key))
+        for row in stored.rows where !unknown.isEmpty { unknown.remove(row.key) }
+        return !unknown.isEmpty
+    }
+
     /// Makes the file the store of the folder. Changes nothing unless the file can be read.
     package static func restore(_ path: String, into folder: String) throws -> Outcome {
-        let contents = try read(path).contents
+        var contents = try read(path).contents
+        contents.stored?.isRestoredBackup = true
         let kept = try StoreFolder(folder)
             .replace(with: contents, in: .current, keepingAs: "replaced", isCopy: false)
+        WriteStamp(in: folder).remove()
+        LossMarker(in: folder).remove()
         return Outcome(contents, kept: kept)
     }
 

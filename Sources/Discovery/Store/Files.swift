@@ -11,6 +11,9 @@ enum Files {
         return unsafe stat(path, &status) == 0 ? status : nil
     }
 
+    /// False also if the file cannot be looked at, for example without the right to do so.
+    static func isGone(_ path: String) -> Bool { status(path) == nil && errno == ENOENT }
+
     /// Throws if the path names a folder, a device or a pipe.
     static func refuseSpecial(_ path: String) throws(StoreError) {
         guard let mode = status(path)?.st_mode, mode & S_IFMT != S_IFREG else { return }

@@ -4,8 +4,8 @@ internal import Glibc
 
 /// The file in which a node keeps its records between two starts. One thread at a time.
 ///
-/// Only corruption sets the file aside. After any other error it stays as it is, and the next call
-/// tries again.
+/// The file is set aside if it is corrupt, replaced, or refused by the node. After any other error
+/// it stays as it is, and the next call tries again.
 package final class Store {
     private let path: String
     private let limits: WireLimits
@@ -16,11 +16,33 @@ package final class Store {
     private var tables: Tables?
     /// The next transaction moves these rows to their own table.
     private var unreadable: [UnreadableRow] = []
+    /// The files as the last call has left them; nil until the store was opened.
+    private var identity: FileIdentity?
+    private let marker: LossMarker
+    private let stamp: WriteStamp
+    /// What makes the store whole again; nil unless it has a `LossMarker`.
+    private var remedy: Remedy?
+    /// Whether the file was missing or had no byte at the start, although a node has used the
+    /// folder. SQLite would take either for a new store.
+    private var hasVanished: Bool
+    /// A failed transaction comes again, and must not set the new file aside too.
+    private var hasSetAside = false
+
+    private enum Remedy {
+        /// The node holds all that the file had, and writes it again.
+        case memory
+        /// The node has started without the records.
+        case peer
+    }
 
     /// What an operator has to know of a call that has succeeded.
     package enum Note: Equatable {
         case migrated(from: StoreFormat, keptAs: String)
         case problem(String)
+        /// The node starts without the records of the kept file.
+        case lost(cause: String, keptAs: String?)
+        /// The node starts without some of the file's records.
+        case incomplete(cause: String)
     }
 
     /// Throws only if another process uses the folder: two nodes would write over each other.
@@ -28,10 +50,19 @@ package final class Store {
         folder path: String, limits: WireLimits, report: @escaping (Note) -> Void
     ) throws(StoreInUse) {
         (self.path, self.limits, self.report) = (path, limits, report)
+        (marker, stamp) = (LossMarker(in: path), WriteStamp(in: path))
+        remedy = marker.exists ? .peer : nil
+        let size = Files.status(StoreFolder.file(in: path))?.st_size
+        hasVanished = size == 0 || StoreFolder.lacksFile(path)
         // A file that may not grow any more is an error like a full disk, and not the end.
         signal(SIGXFSZ, SIG_IGN)
         do {
             folder = try StoreFolder(path)
+            // The file comes with the lock, so that a start that fails does not look like a loss.
+            if size == nil, !hasVanished {
+                _ = try open()
+                tables = nil
+            }
         } catch let error as StoreInUse {
             throw error
         } catch {
@@ -41,34 +72,110 @@ package final class Store {
 
     /// Everything that was written last; nil if that is nothing. Must succeed before the first
     /// `write`, which would replace records that the node has never seen.
-    package func load() throws(StoreError) -> Transaction? {
+    ///
+    /// With `takePart`, most rows go there as they are read, and only the last part is returned.
+    package func load(takePart: ((Transaction) -> Void)? = nil) throws(StoreError) -> Transaction? {
         let contents: Contents
         do throws(StoreError) {
-            contents = try open().read(limits)
+            if hasVanished { throw StoreError("the file is empty or missing", isCorruption: true) }
+            contents = try open().read(limits, takePart: takePart)
             unreadable = contents.unreadable
+            identity = FileIdentity(ofOpen: StoreFolder.file(in: path))
         } catch {
-            if try setsAside(after: error) { return nil }
+            tables = nil
+            if error.isCorruption {
+                try lose(as: "broken", because: "\(error)")
+                return nil
+            }
             contents = try readWithoutWriting(after: error)
         }
         reportUnreadable(of: contents)
+        if lacksLastWrites(contents.stored) {
+            noteIncomplete("registry.db-wal is spoilt or gone, or registry.db is an earlier copy")
+        }
         return contents.stored
     }
 
     package enum Written {
         case synced
-        /// The file was corrupt. The store is empty now, and lacks the transaction too.
+        /// The file was corrupt or gone. The store is empty now, and lacks the transaction too.
         case emptied
     }
 
     package func write(_ transaction: Transaction) throws(StoreError) -> Written {
-        do throws(StoreError) {
-            try open().write(transaction, moving: unreadable)
-            unreadable = []
-            return .synced
-        } catch {
-            if try setsAside(after: error) { return .emptied }
-            throw error
+        if let refusal = transaction.refusal, !hasSetAside {
+            try lose(as: refusal.rawValue, because: refusal.cause)
+            hasSetAside = true
         }
+        // Read first: a folder that is deleted in between must not pass for a lost lock.
+        let isUnlocked = folder?.isLocked == false
+        if let identity, !identity.isIntact {
+            tables = nil
+            // The former lock is released first, because it may be the same file.
+            folder = nil
+            _ = try lockedFolder()
+            identity.removeLog()
+            return try beginAnew(keepingAs: "replaced", after: "the file was deleted or replaced")
+        }
+        if isUnlocked {
+            close()
+            folder = nil
+        }
+        do throws(StoreError) {
+            let tables = try open()
+            identity = identity ?? FileIdentity(ofOpen: StoreFolder.file(in: path))
+            if transaction.startsOver, transaction.isRefilling, remedy == nil {
+                try marker.create()
+                remedy = .memory
+            }
+            try tables.write(transaction, moving: unreadable)
+            stamp.set(to: transaction.time)
+            unreadable = []
+            identity?.noteWrite()
+        } catch {
+            close()
+            guard error.isCorruption else { throw error }
+            return try beginAnew(keepingAs: "broken", after: "\(error)")
+        }
+        if let known = remedy, !transaction.isRefilling, known == .memory || transaction.isCaughtUp
+        {
+            marker.remove()
+            remedy = nil
+        }
+        return .synced
+    }
+
+    private func close() {
+        tables = nil
+        identity?.noteClose()
+    }
+
+    private func beginAnew(keepingAs label: String, after cause: String) throws(StoreError)
+        -> Written
+    {
+        if remedy == nil || !marker.exists { remedy = .memory }
+        let kept = try setAside(as: label).map { ". The file is kept as \($0)" } ?? ""
+        report(.problem("\(cause)\(kept), and a new one begins"))
+        return .emptied
+    }
+
+    private func lose(as label: String, because cause: String) throws(StoreError) {
+        let kept = try setAside(as: label)
+        remedy = .peer
+        report(.lost(cause: cause, keptAs: kept))
+    }
+
+    /// Returns the new name of the file; nil if it is gone. The marker comes first, so that no
+    /// crash can hide the loss.
+    private func setAside(as label: String) throws(StoreError) -> String? {
+        tables = nil
+        let folder = try lockedFolder()
+        try marker.create()
+        stamp.remove()
+        let isThere = ["", "-wal"].contains { Files.status(folder.file + $0) != nil }
+        let kept = isThere ? try folder.keep(as: label) : nil
+        (unreadable, identity, hasVanished) = ([], nil, false)
+        return kept
     }
 
     /// A node whose disk is full or whose file is read-only still starts with its records.
@@ -76,20 +183,14 @@ package final class Store {
         do throws(StoreError) {
             let (contents, format) = try StoreFile.read(StoreFolder.file(in: path), limits)
             // A migration sees to the unreadable rows of an earlier format.
-            if format == .current { unreadable = contents.unreadable }
+            guard format == .current else { return contents }
+            unreadable = contents.unreadable
+            identity = FileIdentity(ofOpen: StoreFolder.file(in: path))
+            identity?.noteClose()
             return contents
         } catch {
             throw failure
         }
-    }
-
-    /// Closes the file, and sets it aside if it is corrupt.
-    private func setsAside(after error: StoreError) throws(StoreError) -> Bool {
-        tables = nil
-        guard error.isCorruption, let name = try folder?.keep(as: "broken") else { return false }
-        unreadable = []
-        report(.problem("\(error). The file is kept as \(name), and a new one begins"))
-        return true
     }
 
     private func open() throws(StoreError) -> Tables {
@@ -120,8 +221,28 @@ package final class Store {
 
     private func reportUnreadable(of contents: Contents) {
         guard let last = contents.unreadable.last else { return }
-        let count = contents.unreadable.count
-        report(.problem("records left out: \(count), the last one because \(last.reason)"))
+        let text = "records left out: \(contents.unreadable.count), the last one because "
+        let hasRecord = contents.unreadable.contains {
+            if case .record = $0.place { true } else { false }
+        }
+        guard hasRecord else { return report(.problem(text + last.reason)) }
+        noteIncomplete(text + last.reason)
+    }
+
+    /// A file without a label was last written by a release that sets no stamp.
+    private func lacksLastWrites(_ stored: Transaction?) -> Bool {
+        guard let written = stamp.time, remedy == nil else { return false }
+        return stored.map { $0.label != nil && $0.time < written } ?? true
+    }
+
+    private func noteIncomplete(_ cause: String) {
+        report(.incomplete(cause: cause))
+        do {
+            try marker.create()
+            remedy = .peer
+        } catch {
+            report(.problem("\(error)"))
+        }
     }
 
     private func lockedFolder() throws(StoreError) -> StoreFolder {
@@ -149,5 +270,14 @@ package final class Store {
         }
         try tables.complete()
         return tables
+    }
+}
+
+extension Transaction.Refusal {
+    fileprivate var cause: String {
+        switch self {
+        case .outdated: "it is older than a removal that the other nodes have forgotten"
+        case .foreign: "it belongs to a cluster with another cluster.name"
+        }
     }
 }

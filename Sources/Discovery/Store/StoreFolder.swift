@@ -14,6 +14,12 @@ final class StoreFolder {
 
     static func file(in folder: String) -> String { "\(folder)/registry.db" }
 
+    /// Whether a node has used the folder, and no interrupted `replace` explains the missing file.
+    static func lacksFile(_ folder: String) -> Bool {
+        Files.status("\(folder)/lock") != nil && Files.isGone(file(in: folder))
+            && Files.isGone("\(folder)/registry.new.db")
+    }
+
     /// Whether the path is that of a store's file, or of one that a store keeps.
     static func owns(_ path: String) -> Bool {
         path.split(separator: "/").last?.hasPrefix("registry.") == true
@@ -35,6 +41,7 @@ final class StoreFolder {
         // From here on `deinit` closes the file after an error too.
         lock = try Files.open("\(path)/lock")
         if flock(lock, LOCK_EX | LOCK_NB) != 0 {
+            guard errno == EWOULDBLOCK else { throw StoreError.system("\(path)/lock") }
             var text = [UInt8](repeating: 0, count: 20)
             let count = unsafe read(lock, &text, text.count)
             let process = String(decoding: text.prefix(max(0, count)), as: UTF8.self)
@@ -46,6 +53,13 @@ final class StoreFolder {
     }
 
     deinit { close(lock) }
+
+    /// Whether the lock's file is still in its place, and so keeps other processes out.
+    var isLocked: Bool {
+        var held = stat()
+        return unsafe fstat(lock, &held) == 0
+            && Files.status("\(path)/lock")?.st_ino == held.st_ino
+    }
 
     /// Puts a new file with these contents in the place of the present one, which must be closed.
     /// Returns the name under which that one is kept; nil if there was none.

@@ -49,7 +49,7 @@ struct Tables {
 
     /// Adds what a salvaged file may lack. Release 1.0 goes by the number of the format alone.
     func complete() throws(StoreError) {
-        try database.run(Self.sideTables)
+        try database.run("\(Self.sideTables); \(labelTable)")
         if try database.integer("PRAGMA user_version") != 0 { return }
         try database.run("PRAGMA user_version = \(format.rawValue)")
     }
@@ -60,6 +60,17 @@ struct Tables {
         CREATE TABLE IF NOT EXISTS last_write
             (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL)
         """
+
+    /// Release 1.0 gets its file as it would have written it.
+    private var labelTable: String {
+        format == .v1
+            ? ""
+            : """
+            CREATE TABLE IF NOT EXISTS label
+                (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, cluster BLOB, env BLOB,
+                 forgotten INTEGER, restored INTEGER, unconfirmed INTEGER)
+            """
+    }
 
     init(creating format: StoreFormat, in database: Database) throws(StoreError) {
         (self.database, self.format) = (database, format)
@@ -72,6 +83,7 @@ struct Tables {
                     (key BLOB PRIMARY KEY, heard INTEGER, record BLOB NOT NULL\(kind))
                     WITHOUT ROWID;
                 \(Self.sideTables);
+                \(labelTable);
                 PRAGMA user_version = \(format.rawValue)
                 """)
         }
@@ -87,7 +99,10 @@ struct Tables {
     // MARK: Reading
 
     /// `forCopy`: the file is to be replaced, so rows of unknown kinds count as unreadable.
-    func read(_ limits: WireLimits, forCopy: Bool = false) throws(StoreError) -> Contents {
+    /// `takePart` gets the rules and then the instances, so that they are never all in memory.
+    func read(
+        _ limits: WireLimits, forCopy: Bool = false, takePart: ((Transaction) -> Void)? = nil
+    ) throws(StoreError) -> Contents {
         var contents = Contents()
         // Without a time the instances count as old, but drains and tombstones are not lost.
         var stored = Transaction(time: .epoch)
@@ -100,23 +115,63 @@ struct Tables {
                 WallTime(last.integer(at: 0) ?? 0), Int(last.integer(at: 1) ?? 0)
             )
         }
-        stored.rows = try records(
-            in: forCopy ? "records" : knownRecords, limits, unreadable: &contents.unreadable)
+        try readLabel(into: &stored)
+        var (part, rowCount) = (stored, 0)
+        part.isContinued = true
+        let sources = takePart == nil ? [forCopy ? "records" : knownRecords] : rulesAndInstances
+        for source in sources {
+            try forEachRow(in: source, limits, unreadable: &contents.unreadable) { row in
+                rowCount += 1
+                guard let takePart, row.key.isRule || row.record?.state != nil else {
+                    return stored.rows.append(row)
+                }
+                part.rows.append(row)
+                if row.key.isRule || part.rows.count < Self.partRowsMax { return }
+                takePart(part)
+                part.rows = []
+            }
+        }
+        stored.rows += part.rows
         stored.events = try events(unreadable: &contents.unreadable)
-        if isWritten || !stored.rows.isEmpty { contents.stored = stored }
+        if isWritten || rowCount > 0 { contents.stored = stored }
         return contents
     }
 
-    private func records(
-        in source: String, _ limits: WireLimits, unreadable: inout [UnreadableRow]
-    ) throws(StoreError) -> [Transaction.Row] {
-        var rows: [Transaction.Row] = []
+    private static let partRowsMax = 1_024
+
+    /// Only for the current format.
+    private var rulesAndInstances: [String] {
+        let kind = KeyKind.instance.rawValue
+        return ["\(knownRecords) AND kind != \(kind)", "records WHERE kind = \(kind)"]
+    }
+
+    /// An earlier release leaves the label behind when it writes, so the times must agree.
+    private func readLabel(into stored: inout Transaction) throws(StoreError) {
+        guard try database.hasTable("label") else { return }
+        let query = try database.prepare(
+            "SELECT cluster, env, forgotten, restored, unconfirmed FROM label "
+                + "WHERE time = \(stored.time.nanoseconds)")
+        guard try query.step() else { return }
+        stored.isRestoredBackup = query.integer(at: 3) == 1
+        stored.label = query.integer(at: 2).map {
+            Transaction.Label(
+                cluster: String(decoding: query.bytes(at: 0), as: UTF8.self),
+                env: String(decoding: query.bytes(at: 1), as: UTF8.self),
+                forgottenUntil: RecordVersion($0))
+        }
+        stored.label?.unconfirmedSince = query.integer(at: 4).map { WallTime($0) }
+    }
+
+    private func forEachRow(
+        in source: String, _ limits: WireLimits, unreadable: inout [UnreadableRow],
+        _ take: (Transaction.Row) -> Void
+    ) throws(StoreError) {
         let query = try database.prepare("SELECT key, heard, record FROM \(source)")
         while try query.step() {
             let (heard, bytes) = (query.integer(at: 1).map(WallTime.init), query.bytes(at: 2))
             do throws(Rejection) {
                 let record = try StoredRecord.record(bytes, in: format, limits)
-                rows.append(Transaction.Row(key: record.key, record: record, heard: heard))
+                take(Transaction.Row(key: record.key, record: record, heard: heard))
             } catch {
                 let place = UnreadableRow.Place.record(key: query.bytes(at: 0), heard: heard)
                 unreadable.append(
@@ -124,7 +179,6 @@ struct Tables {
                 )
             }
         }
-        return rows
     }
 
     private func events(unreadable: inout [UnreadableRow]) throws(StoreError) -> [Event] {
@@ -160,7 +214,19 @@ struct Tables {
             try write(transaction.events)
             let (time, missing) = (transaction.time, transaction.missing)
             try database.run("REPLACE INTO last_write VALUES (1, \(time.nanoseconds), \(missing))")
+            if format != .v1 { try writeLabel(of: transaction) }
         }
+    }
+
+    private func writeLabel(of transaction: Transaction) throws(StoreError) {
+        let insertion = try database.prepare("REPLACE INTO label VALUES (1, ?, ?, ?, ?, ?, ?)")
+        insertion.bind(transaction.time.nanoseconds, at: 1)
+        insertion.bind(Array((transaction.label?.cluster ?? "").utf8), at: 2)
+        insertion.bind(Array((transaction.label?.env ?? "").utf8), at: 3)
+        insertion.bind(transaction.label?.forgottenUntil.rawValue, at: 4)
+        insertion.bind(transaction.isRestoredBackup ? 1 : 0, at: 5)
+        insertion.bind(transaction.label?.unconfirmedSince?.nanoseconds, at: 6)
+        try insertion.run()
     }
 
     private func write(_ rows: [Transaction.Row]) throws(StoreError) {

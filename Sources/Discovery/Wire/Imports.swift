@@ -2,7 +2,6 @@ package import DiscoveryCore
 
 /// What nodes and importers agree on.
 package enum Imports {
-    package static let path = "/discovery/imported"
     /// The metadata key that names the importer which an instance belongs to.
     package static let sourceKey = Declarations.importerKey
 

@@ -25,13 +25,16 @@ extension SideBySideTests {
 
         private static func permitted(_ route: Route) -> [Caller] {
             switch route {
-            case .renew, .nodes: Caller.allCases
-            case .register, .cancel, .set, .consumers: [.token, .address, .node]
+            case .renew, .nodes, .status: Caller.allCases
+            // These leave out what the caller may not read.
+            case .search, .imported: Caller.allCases.filter { $0 != .expired }
+            case .register, .cancel, .set, .edit, .consumers: [.token, .address, .node]
             // Every caller on loopback is an operator.
             case .drain, .undrain, .schedule, .split, .splitUpdate, .warmUp:
                 GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
             case .evacuate: GuardedNode.outside == nil ? Caller.allCases : [.address, .node]
-            case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders, .events:
+            case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders, .events, .registered,
+                .unchecked:
                 [.token, .address, .certificate, .node]
             case .fetchAll, .drains: [.token, .node]
             case .exchange: [.node]
@@ -44,7 +47,8 @@ extension SideBySideTests {
             ]
             let headers = tokens[caller].map { ["Discovery-Token: \($0)"] } ?? []
             guard route.isPost else {
-                let query = "env=dev&appid=demo.app&zone=sh001&status=1&latest_timestamp=0"
+                let query =
+                    "env=dev&appid=demo.app&zone=sh001&status=1&latest_timestamp=0&source=east"
                 return HTTPRequest.get("\(route.path)?\(query)", headers)
             }
             let body =

@@ -38,13 +38,20 @@ extension SideBySideTests {
             let app = "?env=dev&appid=pay.api&zone=sh001&status=3&latest_timestamp=0"
             switch route {
             case "fetch", "fetchs", "poll", "polls", "balance", "why", "fetch/all", "drains",
-                "nodes", "openapi", "orders", "status":
+                "nodes", "openapi", "orders", "status", "registered", "unchecked":
                 return [Attempt(query: app)]
             case "events":
                 return ["", "&env=dev&appid=pay.api"].map { Attempt(query: "?since=1h" + $0) }
             case "consumers":
                 return ["appid", "of"].map { Attempt(query: "?env=dev&\($0)=pay.api") }
-            case "search": return [Attempt(query: "?env=dev&state=serving,waiting")]
+            case "search":
+                return ["state=serving,waiting", "all_envs=true"].map {
+                    Attempt(query: "?env=dev&" + $0)
+                }
+            case "edit":
+                return ["true", "false"].map {
+                    Attempt(body: Form.register("native", [("appid", "pay.api"), ("dry_run", $0)]))
+                }
             case "imported": return [Attempt(query: "?env=dev&source=s")]
             case "targets": return [Attempt(), Attempt(query: "?env=dev&appid=pay.api")]
             case "register":

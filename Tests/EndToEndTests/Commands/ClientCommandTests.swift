@@ -23,7 +23,8 @@ extension SideBySideTests {
             let ended = try Command.run(
                 ["register", "--appid", "demo.app", "--hostname", host, "--addr", "http://h:80"]
                     + ["--env", env, "--zone", NodeProcess.zone] + more, node)
-            #expect(ended.code == 0 && ended.output.isEmpty && ended.errors.isEmpty)
+            #expect(ended.code == 0 && ended.output.isEmpty)
+            #expect(ended.errors == "registered \(host) of \(env)/demo.app in sh001\n")
         }
 
         @Test func `an instance is registered, shown, changed and taken out`() throws {
@@ -145,7 +146,7 @@ extension SideBySideTests {
             let addresses = ports.map { "127.0.0.1:\($0)" }
             let ended = try Command.run(
                 ["top", "--once", "--admin", addresses.joined(separator: ",")])
-            #expect(ended.code == 0)
+            #expect(ended.code == 3)
             let rows = ended.lines.map { $0.split(separator: " ").map(String.init) }
             // The instances of infra.discovery, both nodes, are among those that are up.
             #expect(rows[1].prefix(7) == [addresses[0], "sh001", "2", "3", "1", "0", "1"])
@@ -238,7 +239,7 @@ extension SideBySideTests {
         @Test func `Go nodes write null, and differ by nothing for it`() throws {
             func all(_ metadata: String, _ addrs: String) -> String {
                 #"{"code":0,"data":{"a":[{"env":"dev","appid":"a","zone":"z","hostname":"h","#
-                    + #""addrs":\#(addrs),"metadata":\#(metadata)}]},"message":"0"}"#
+                    + #""status":1,"addrs":\#(addrs),"metadata":\#(metadata)}]},"message":"0"}"#
             }
             let nodes = [
                 try GoNodePeer(all: all("null", "null")),
@@ -248,7 +249,7 @@ extension SideBySideTests {
             #expect(try Command.run(["diff", nodes[0].address, nodes[1].address]).code == 0)
             let ended = try Command.run(["diff", nodes[0].address, nodes[2].address])
             #expect(ended.code == 1)
-            #expect(ended.output == "~ dev a z h: metadata null {\"a\":\"b\"}\n")
+            #expect(ended.output == "~ dev a z h: metadata {} {\"a\":\"b\"}\n")
         }
 
         @Test func `a node that is protected, or none at all, is not the last word`() throws {

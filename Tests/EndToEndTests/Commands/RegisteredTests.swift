@@ -62,7 +62,7 @@ extension SideBySideTests {
                 }
                 return number < 3
                     ? #"{"code":-500,"message":"-500","ttl":1}"#
-                    : #"{"code":0,"message":"0","ttl":1,"data":[{"zone":"sh007"}]}"#
+                    : #"{"code":0,"data":[{"addr":"a:1","status":0,"zone":"sh007"}]}"#
             }
             // The program may listen anywhere.
             let registered = try makeRegistered(node.address, at: [node.address], zone: [])

@@ -113,7 +113,7 @@ extension SideBySideTests {
                     ?? ""
             }
             let given = try run(Self.rule + ",sh003=0 --force", node)
-            #expect(given.contains("scheduler.shape") == (shape == "object"))
+            #expect(given.contains("scheduler.shape is \"\(shape)\""))
             #expect(try scheduler().contains("sh002") && !scheduler().contains("sh003"))
             #expect(try node.cancel("b", [("zone", "sh002")]).code == 0)
             #expect(try scheduler().contains("sh001") && !scheduler().contains("sh002"))
@@ -123,7 +123,7 @@ extension SideBySideTests {
         func `no command sends the Go SDK a shape that nobody has chosen`(shape: String) throws {
             let node = try NodeProcess("scheduler.shape = \"\(shape)\"")
             try fill(node)
-            #expect(try run(Self.rule, node).contains("scheduler.shape") == (shape == "auto"))
+            #expect(try run(Self.rule, node).contains("shape is set") == (shape == "auto"))
             let target = "/discovery/polls?env=dev&hostname=c&appid=demo.app&latest_timestamp=0"
             let shown = try ["blademastergo1.21 host app", "go-resty/2.7.0"].map { agent in
                 let text = try node.get(target, ["User-Agent: \(agent)"]).text

@@ -62,6 +62,7 @@ extension SideBySideTests {
             right: String, wrong: String, cause: String
         ) throws {
             let (node, folder) = (try GoNodePeer(), try TemporaryFolder())
+            node.answer { $0.route == "fetchs" ? GoNodePeer.nothing : nil }
             let line =
                 #"{"env":"dev","appid":"a","zone":"z","hostname":"b","status":1,"#
                 + #""addrs":["http://h:1"],"metadata":{}}"#
@@ -71,7 +72,7 @@ extension SideBySideTests {
                 "import", folder.path(of: "export"), "--server", node.address,
             ])
             #expect(ended.errors.contains("line 2: ") && ended.errors.contains(cause))
-            #expect(node.requests.isEmpty)
+            #expect(node.writes("a").isEmpty)
         }
 
         @Test func `a node warns of a weight that clients will replace`() throws {

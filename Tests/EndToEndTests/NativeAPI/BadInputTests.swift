@@ -188,10 +188,10 @@ extension SideBySideTests {
             #expect(try node.register("a", [("metadata", metadata(59_900))]).code == 0)
             try expectRefusal(
                 "register", node.register("a", [("metadata", metadata(60_001))]), names: "60000")
-            let apps = (0..<201).map { "a\($0)" }.joined(separator: ",")
+            let apps = (0..<1_001).map { "a\($0)" }.joined(separator: ",")
             try expectRefusal(
                 "polls", node.get("/discovery/polls?env=dev&appid=\(apps)&latest_timestamp=0"),
-                names: "200")
+                names: "1000")
             let pairs = String(repeating: "a=b&", count: 10_001)
             try expectRefusal("renew", node.post("/discovery/renew", pairs), names: "10000")
         }

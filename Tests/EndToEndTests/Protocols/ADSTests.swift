@@ -164,6 +164,9 @@ extension SideBySideTests {
             let late = try ADS(node, XDS.node(agent: "envoy"))
             late.ask(XDS.cluster, [])
             guard case .status(14, _)? = late.event else { throw Failure("no refusal") }
+            // The next connection is closed, so that the client tries another node.
+            let turnedAway = try ADS(node, XDS.node(agent: "envoy"))
+            guard case .closed? = turnedAway.event else { throw Failure("it is served") }
             let withStaticCluster = try ADS(node, XDS.node(agent: "envoy"))
             withStaticCluster.ask(XDS.endpoints, ["demo.app"])
             #expect(try withStaticCluster.endpoints().count == 2)

@@ -95,7 +95,7 @@ extension SideBySideTests {
             )
             #expect(
                 try service["ID"].string == "a/b c"
-                    && service["TaggedAddresses"].keys == ["grpc", "http"])
+                    && service["TaggedAddresses"].keys == ["grpc", "http", "lan_ipv4", "wan_ipv4"])
             let native = try node.get(NodeProcess.fetch("web")).json["data"]["instances"]["sh001"][
                 0]
             #expect(

@@ -75,7 +75,10 @@ extension SideBySideTests {
             case .eurekaDelta: #expect(try node.get("/eureka/apps/delta").status == 503)
             case .eurekaHeartbeat:
                 #expect(try node.send("PUT", "/eureka/apps/DEMO.APP/h1").status == 404)
-            case .consulHeartbeat: #expect(try node.agent("check/pass/service:h1").status == 500)
+            case .consulHeartbeat:
+                #expect(try node.agent("check/pass/service:h1").status == 500)
+                // Micronaut reads the catalog before it registers again.
+                #expect(try node.get("/v1/catalog/services").status == 200)
             case .consulIndex:
                 let target = "/v1/health/service/demo.app?index=\(latest)&wait=10ms"
                 #expect(try node.get(target).status == 503)

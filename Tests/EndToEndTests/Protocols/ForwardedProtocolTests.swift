@@ -148,7 +148,7 @@ extension SideBySideTests {
             #expect(try reply.status == 200 && guarded.node.hostnames().count == 1)
         }
 
-        @Test(arguments: ["/v1/agent/service/register", "/eureka/apps/WEB/a"])
+        @Test(arguments: ["/v1/agent/check/pass/web", "/eureka/apps/WEB/a"])
         func `without a node a write fails by its status`(target: String) throws {
             let node = try NodeProcess()
             let forwarder = try ForwarderProcess(to: [node.clientAddress])

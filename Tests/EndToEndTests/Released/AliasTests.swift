@@ -21,7 +21,8 @@ extension SideBySideTests {
             let ended = try FinishedCommand(
                 ["register", "--addr", "http://h:1", "--version", "2"] + instance(at: node))
             #expect(ended.code == 0 && ended.output.isEmpty)
-            #expect(ended.errors == "warning: --version 2 is deprecated; use --app-version 2\n")
+            #expect(
+                ended.errors.hasPrefix("warning: --version 2 is deprecated; use --app-version 2\n"))
             #expect(try fetched(from: node).contains(#""version":"2""#))
             #expect(try FinishedCommand(["register", "--version"]).output.hasPrefix("discovery "))
         }

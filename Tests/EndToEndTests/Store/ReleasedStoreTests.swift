@@ -33,7 +33,7 @@ extension SideBySideTests {
                 // These count from the start of the node, or move when the fixture is installed.
                 let times =
                     ["renew", "latest", "begin", "end"].map { "\($0)_timestamp" }
-                    + ["cursor", "remembered_since"]
+                    + ["cursor", "remembered_since", "evictionTimestamp"]
                 return recorded.filter { !times.contains($0.key) }.flatMap { name, value in
                     losses(of: value, in: present[name], at: "\(path).\(name)")
                 }

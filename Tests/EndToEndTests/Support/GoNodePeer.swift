@@ -144,7 +144,7 @@ final class GoNodePeer {
             connections[index].received += piece[..<count]
             while let (request, end) = GoNodePeer.parse(connections[index].received) {
                 connections[index].received.removeFirst(end)
-                let isKnown = request.route != "balance"
+                let isKnown = !["balance", "registered", "why"].contains(request.route)
                 let body = isKnown ? serve(request) : "404 page not found"
                 let head =
                     "HTTP/1.1 \(isKnown ? "200 OK" : "404 Not Found")\r\n"

@@ -28,7 +28,7 @@ import Testing
     @Test func `the example of a schedule is one`() throws {
         let text = try String(
             contentsOfFile: "\(Self.root)/schedulers/example.json", encoding: .utf8)
-        let scheduled = try ScheduleReader.read(text.utf8.span, shape: .object)
+        let scheduled = try ScheduleReader.read(text.utf8.span, shape: .object).schedules[0]
         #expect(scheduled.schedule?.rules.count == 2)
     }
 

@@ -49,7 +49,7 @@ import Testing
     @Test func `writes and exchanges are POST, reads are GET`() {
         let writes: [Route] = [
             .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate,
-            .split, .warmUp, .splitUpdate,
+            .split, .warmUp, .splitUpdate, .edit,
         ]
         #expect(Route.allCases.filter(\.isPost) == writes)
     }

@@ -150,10 +150,10 @@ import Testing
 
     @Test func `a file that is too long is refused, once`() throws {
         let desk = try Desk()
-        try desk.write("one.json", String(repeating: " ", count: 65_537))
+        try desk.write("one.json", String(repeating: " ", count: 1_048_577))
         #expect(
             wrong(desk.look().news)
-                == ["one.json: cannot be read: it is longer than 65536 bytes"])
+                == ["one.json: cannot be read: it is longer than 1048576 bytes"])
         for _ in 0..<3 { #expect(desk.look() == ([], [])) }
         try desk.write("one.json", schedule("a", weight: 1))
         #expect(desk.look().changes == ["a 1"])
@@ -313,6 +313,17 @@ import Testing
         for _ in 0..<3 { #expect(desk.look() == ([], [])) }
         #expect(
             desk.inEffect == ["a6", "a7", "a8", "b1", "b2", "b3", "b4", "b5"].map { $0 + ".json" })
+    }
+
+    @Test func `a file may list several apps, and a mistake names its item`() throws {
+        let desk = try Desk()
+        try desk.write("all.json", "[\(schedule("a", weight: 1)),\(schedule("b", weight: 2))]")
+        #expect(desk.look().changes == ["a 1", "b 2"] && desk.files.hasListOfApps)
+        try desk.write("all.json", "[\(schedule("a", weight: 30)),\(schedule("a", weight: 4))]")
+        let (changes, news) = desk.look()
+        #expect(changes.isEmpty && wrong(news).joined().contains("item 2: an earlier item"))
+        try desk.write("all.json", "[\(schedule("b", weight: 2))]")
+        #expect(desk.look().changes == ["a -"])
     }
 }
 

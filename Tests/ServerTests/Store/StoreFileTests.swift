@@ -74,6 +74,37 @@ import Testing
         #expect(try open().load()?.rows.count == 1 && notes.isEmpty)
     }
 
+    @Test func `a large store comes in parts, and its label lapses if 1.4 writes`() throws {
+        var stored = try transaction(1)
+        stored.rows = try (0..<2_500).map { number in
+            var row = stored.rows[0]
+            let name = Array("\(number)".utf8)
+            row.key = try #require(
+                InstanceKey(env: [101], appid: [97], zone: [122], hostname: name))
+            row.record?.key = row.key
+            return row
+        }
+        stored.label = .init(cluster: "shop", env: "dev", forgottenUntil: 3)
+        stored.label?.unconfirmedSince = WallTime(2)
+        try create(.v2, stored)
+        var counts: [Int] = []
+        let last = try open().load { counts.append($0.rows.count) }
+        #expect(counts == [1_024, 1_024] && last?.rows.count == 452 && last?.label == stored.label)
+        try Database(writing: file).run("UPDATE last_write SET time = 6")
+        #expect(try open().load()?.label == nil)
+    }
+
+    @Test func `a store that was only read is written again once it is deleted`() throws {
+        try create(.v2, try transaction(1))
+        // No lock can be taken on a folder.
+        let lock = folder.path(of: "lock")
+        try FileManager.default.createDirectory(atPath: lock, withIntermediateDirectories: false)
+        let store = try open()
+        #expect(try store.load()?.rows.count == 1)
+        for path in [lock, file] { try FileManager.default.removeItem(atPath: path) }
+        #expect(try store.write(Transaction(time: 6)) == .emptied)
+    }
+
     @Test func `a record over a lowered limit is kept, and a migration has no limit`() throws {
         let stored = try transaction(1, 100)
         try create(.v1, stored)

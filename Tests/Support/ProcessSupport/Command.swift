@@ -14,9 +14,10 @@ enum Command {
 
     static func start(
         _ words: [String], _ node: NodeProcess? = nil, input: String = "/dev/null",
-        token: String = ""
+        token: String = "", variables: [String: String] = [:]
     ) throws -> ChildProcess {
         var environment = ["PATH": "/usr/sbin:/usr/bin:/bin", "DISCOVERY_TOKEN": token]
+        environment.merge(variables) { $1 }
         if let node { environment["DISCOVERY_NODES"] = "127.0.0.1:\(node.port)" }
         return try ChildProcess(
             try ChildProcess.discovery(), words, environment: environment, input: input)

@@ -21,6 +21,8 @@ class Effect(enum.Enum):
     # The node's wall clock is an hour ahead.
     WRONG_CLOCK = enum.auto()
     FULL_DISK = enum.auto()
+    # The folder of the node's store is deleted under the running node.
+    LOST_STORE = enum.auto()
     DEATH = enum.auto()
     # Cuts after which an app must stay listed: of the calls of `MUTED` to the nodes, and between
     # all machines of a zone and the nodes.

@@ -66,6 +66,8 @@ class Plan:
         if heir:
             moment = self.draw.uniform(*self.episodes[0])
             self.faults.append(Fault(moment, moment, Effect.INHERIT, heir.name))
+        if not is_mixed:
+            self.add_lost_store(seed)
         self.faults.sort(key=lambda fault: fault.begin)
         self.turns = {lever.app: self.draw_turns() for lever in LEVERS}
         # Drawn last, so that a seed has the same faults in a mixed cluster.
@@ -135,6 +137,12 @@ class Plan:
                 for time in [first, first + spare][:draw.randint(1, 2)]:
                     self.faults.append(Fault(time, time, effect, mover.name))
         self.fail(self.take(), draw.uniform(begin - 5, begin + spare), end + draw.uniform(-2, 12))
+
+    def add_lost_store(self, seed: int) -> None:
+        """It comes early, and preferably at a node that later has to start from its store."""
+        killed = [each.subject for each in self.faults if each.effect is Effect.KILL]
+        node = random.Random(seed).choice(killed or list(NODES))
+        self.faults.append(Fault(1, 2, Effect.LOST_STORE, node))
 
     def add_power_losses(self) -> None:
         """They begin in a healthy network. Those that last are judged after the last episode."""

@@ -17,7 +17,8 @@ EXPECTED = {
     Effect.FULL_DISK: (15, ("store_failing",)), Effect.WRONG_CLOCK: (30, ("wrong_clock",))}
 # These may outlast a round, because its instances and rules do.
 ABOUT_APPS = (
-    "app_down", "app_failing_open", "rule_ineffective", "evictions_paused", "mass_timeout")
+    "app_down", "app_degraded", "app_failing_open", "rule_ineffective", "evictions_paused",
+    "mass_timeout", "maintenance_inherited")
 
 
 @dataclass(frozen=True)

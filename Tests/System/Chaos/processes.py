@@ -1,6 +1,7 @@
 """The nodes, and the other processes of a round."""
 import errno
 import json
+import shutil
 import signal
 import subprocess
 from pathlib import Path
@@ -38,6 +39,7 @@ class Launcher:
 class Node:
     def __init__(self, name: str, launcher: Launcher, program: str,
                  has_own_clock: bool = False) -> None:
+        """The node runs from the first call of `set`."""
         self.name, self.launcher, self.program = name, launcher, program
         self.disk = launcher.folder / name
         self.disk.mkdir()
@@ -51,6 +53,7 @@ class Node:
             f'env = {{ zone = "{zone}", host = "{name}", DeployEnv = "{ENV}" }}',
             f'httpServer = {{ addr = "0.0.0.0:{NODE_PORT}", loops = 1 }}',
             f'cluster.advertise = "{ip}:{NODE_PORT}"',
+            'cluster.name = "chaos"',
             f'store.folder = "{self.disk}/store"',
             # A node evicts nothing in its first lease.
             f"registry.lease_seconds = {LEASE}",
@@ -58,11 +61,25 @@ class Node:
             *(f"{protocol}.enabled = true" for protocol in ("consul", "envoy", "eureka"))]))
         self.clock = launcher.folder / f"{name}.clock" if has_own_clock else None
         self.set_clock(ahead=False)
-        self.process = self.launch()
-        self.is_killed = False
+        self.process: subprocess.Popen[bytes]
+        self.is_killed = True
+        self.has_lost_store = False
 
-    def launch(self) -> subprocess.Popen[bytes]:
-        words = [self.program, "serve", "--config", str(self.settings)]
+    def start_in_other_cluster(self) -> None:
+        """The node runs alone, and leaves a store as a machine image would have it."""
+        settings = self.settings.with_suffix(".staging.toml")
+        lines = [line for line in self.settings.read_text().splitlines()
+                 if not line.startswith(("nodes", "zones"))]
+        settings.write_text("\n".join(lines).replace('"chaos"', '"staging"'))
+        self.process, self.is_killed = self.launch(settings), False
+
+    def stop(self) -> None:
+        self.process.terminate()
+        self.process.wait()
+        self.is_killed = True
+
+    def launch(self, settings: Path) -> subprocess.Popen[bytes]:
+        words = [self.program, "serve", "--config", str(settings)]
         if self.clock:
             # libfaketime changes the environment of its first process, where Swift would then miss
             # its arguments. So that process is a second `env`.
@@ -88,9 +105,15 @@ class Node:
             self.process.kill()
             self.process.wait()
         elif self.is_killed and not killed:
-            self.process = self.launch()
+            self.process = self.launch(self.settings)
         self.is_killed = killed
         self.process.send_signal(signal.SIGSTOP if paused else signal.SIGCONT)
+
+    def lose_store(self) -> None:
+        if not self.has_lost_store:
+            # The node may already be making its new files.
+            shutil.rmtree(self.disk / "store", ignore_errors=True)
+        self.has_lost_store = True
 
     def set_disk(self, full: bool) -> None:
         ballast = self.disk / "ballast"

@@ -3,13 +3,15 @@ import contextlib
 import dataclasses
 import itertools
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
 import ads
+import successor
+from agent import Agent, occasion
 from callers import Callers
-from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within
+from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within, zone_of
 from clock import Clock
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
 from network import Network, command
@@ -27,6 +29,7 @@ from web import Connection, Refused
 PATIENCE_SECONDS = 60
 # A stuttering node runs in the last second of each period.
 STUTTER_PERIOD = 5
+FOREIGN_APP = "of-staging"
 
 
 class Stage:
@@ -49,6 +52,7 @@ class Stage:
         self.problems = Problems(self.clock, [each for each in NODES if each not in plan.released])
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
+        self.agent: Agent | None = None
         self.links: frozenset[Link] = frozenset()
         # The faults in effect, and when each really began.
         self.active: dict[Fault, float] = {}
@@ -60,9 +64,11 @@ class Stage:
             self.nodes[name] = Node(name, self.launcher, program, has_own_clock=any(
                 (each.effect, each.subject) == (Effect.WRONG_CLOCK, name)
                 for each in self.plan.faults))
+        self.start_nodes()
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
         self.wait_for(self.strangers)
+        self.wait_for(self.foreigners)
         self.pods = Pods(self.launcher, self.clock)
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
@@ -74,6 +80,33 @@ class Stage:
         self.wait_for(self.steering.unsettled)
         self.callers.give_rules()
         self.wait_for(partial(self.callers.unsettled, set()))
+        if found := occasion(self.plan):
+            self.agent = Agent(self.launcher, self.clock, *found)
+            self.wait_for(self.agent.set_up)
+        if not self.plan.released:
+            self.wait_for(successor.set_up)
+
+    def start_nodes(self) -> None:
+        """The last node of this release joins the running cluster with a foreign store."""
+        last = self.nodes[max(set(NODES) - set(self.plan.released))]
+        last.start_in_other_cluster()
+        self.wait_for(partial(self.register_foreigner, last.name))
+        last.stop()
+        others = [node for node in self.nodes.values() if node is not last]
+        for node in others:
+            node.set(killed=False, paused=False, full=False)
+        self.wait_for(partial(self.foreigners, [node.name for node in others]))
+        last.set(killed=False, paused=False, full=False)
+
+    def register_foreigner(self, node: str) -> list[str]:
+        Connection(node, 5).native(
+            "POST", "register", appid=FOREIGN_APP, zone=zone_of(node), hostname="db", status=1,
+            addrs="tcp://db.invalid:5432", metadata='{"discovery.lease": "permanent"}')
+        return []
+
+    def foreigners(self, nodes: Sequence[str] = NODES) -> list[str]:
+        return [f"{node} lists the instance of a foreign store" for node in nodes
+                if FOREIGN_APP in str(Connection(node, 5).native("GET", "fetch/all"))]
 
     def strangers(self) -> list[str]:
         return [f"{each.node} cannot reach a peer" for each in self.readers if len(NODES) != sum(
@@ -131,6 +164,10 @@ class Stage:
         self.callers.play()
         self.pods.play()
         self.problems.play()
+        if self.agent:
+            clock.spawn(self.agent.play)
+        if not plan.released:
+            clock.spawn(partial(successor.play, clock))
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
         moments |= {moment for fault in plan.faults if fault.effect is Effect.STUTTER
                     for moment in range(int(fault.begin), int(fault.end))}
@@ -140,12 +177,16 @@ class Stage:
             self.pods.step()
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
+        self.wait_for(self.foreigners)
         self.wait_for(self.operators.disobedient)
         self.wait_for(self.steering.unsettled)
         self.wait_for(partial(
             self.callers.unsettled, {each for each in MACHINES if self.has(Effect.DEATH, each)}))
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.pods.unfilled)
+        self.wait_for(successor.overridden)
+        if self.agent:
+            self.wait_for(self.agent.unsettled)
         is_full = any(self.has(Effect.FULL_DISK, each) for each in NODES)
         self.wait_for(partial(self.problems.remaining, ["store_failing"] if is_full else []))
 
@@ -178,6 +219,8 @@ class Stage:
         for name, node in self.nodes.items():
             halts = self.has(Effect.STUTTER, name) and (moment + 1) % STUTTER_PERIOD >= 1
             node.set_clock(ahead=self.has(Effect.WRONG_CLOCK, name))
+            if self.has(Effect.LOST_STORE, name):
+                node.lose_store()
             node.set(killed=self.has(Effect.KILL, name),
                      paused=halts or self.has(Effect.PAUSE, name),
                      full=self.has(Effect.FULL_DISK, name))

@@ -14,10 +14,11 @@ class Refused(Exception):
 class Connection:
     """A call without a reply raises OSError."""
 
-    def __init__(self, node: str, timeout: float, over_loopback: bool = False) -> None:
+    def __init__(self, node: str, timeout: float, over_loopback: bool = False,
+                 port: int = NODE_PORT) -> None:
         self.node = node
         ip = "127.0.0.1" if over_loopback else ip_of(node)
-        self.http = http.client.HTTPConnection(ip, NODE_PORT, timeout=timeout)
+        self.http = http.client.HTTPConnection(ip, port, timeout=timeout)
 
     def send(self, method: str, path: str, body: bytes | None, headers: dict[str, str]) -> bytes:
         try:

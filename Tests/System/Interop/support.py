@@ -92,8 +92,8 @@ def instances(node, app, env):
     return {each["hostname"]: each["addrs"][0] for zone in zones.values() for each in zone}
 
 
-def start_node(programs, folder, settings=""):
-    node = f"127.0.0.1:{free_port()}"
+def start_node(programs, folder, settings="", address=None):
+    node = address or f"127.0.0.1:{free_port()}"
     (folder / "node.toml").write_text(settings)
     programs.start(
         DISCOVERY, "serve", "--config", folder / "node.toml", "--listen", node, "--admin", "",

@@ -18,12 +18,12 @@ from support import (
 class Node:
     """Instances register natively, and have their metadata as tags."""
 
-    def __init__(self, programs, folder):
+    def __init__(self, programs, folder, allow="127.0.0.1"):
         self.dns = free_port()
         self.address = start_node(programs, folder, f"""
             consul.enabled = true
             dns.listen = "127.0.0.1:{self.dns}"
-            checks.allow = ["127.0.0.1"]""")
+            checks.allow = ["{allow}"]""")
 
     def add(self, name, host, port, meta):
         register(self.address, name, host, f"http://127.0.0.1:{port}", "dev", "sh001", meta)
@@ -52,6 +52,8 @@ class RealConsul:
             "-serf-lan-port", free_port(), "-server-port", free_port(), "-log-level", "err",
             "-hcl", "disable_update_check = true")
         eventually(lambda: "consul" in get(f"http://{self.address}/v1/catalog/services"))
+        # The leader lists the node first, and the agent's first sync adds the node's metadata.
+        eventually(lambda: self.client.catalog.nodes()[1][0]["Meta"], 30)
 
     def add(self, name, host, port, meta):
         tags = [f"{key}={value}" for key, value in sorted(meta.items())]

@@ -31,12 +31,22 @@ class Agent:
         self.start()
 
     def start(self):
+        self.launch()
+        eventually(self.has_joined, 40)
+
+    def has_joined(self):
+        # With ACLs, Consul 1.7.3 can panic at its start: a goroutine reads the list of servers
+        # before the list exists. Go exits with 2 then.
+        if self.process.poll() == 2:
+            self.launch()
+        url = f"http://127.0.0.1:{self.port}/v1/catalog/nodes?token={CONSUL_TOKEN}"
+        return "server" in get(url)
+
+    def launch(self):
         self.process = self.programs.start(
             "consul", "agent", "-datacenter", "sh001", "-bind", "127.0.0.1", "-http-port",
             self.port, "-dns-port", -1, "-grpc-port", -1, "-serf-wan-port", -1, "-serf-lan-port",
             self.serf, "-log-level", "err", "-hcl", CONSUL_SETTINGS, *self.words)
-        eventually(lambda: "server" in get(
-            f"http://127.0.0.1:{self.port}/v1/catalog/nodes?token={CONSUL_TOKEN}"), 40)
 
     def stop(self):
         self.process.terminate()

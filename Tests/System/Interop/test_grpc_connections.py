@@ -88,3 +88,30 @@ def test_a_caller_leaves_a_node_that_refuses_its_stream(programs, tmp_path):
     serving = start_node(programs, tmp_path / "2", ON)
     add(serving, "a", start_server(programs, "a")[1])
     assert start_caller(programs, f"{refusing},{serving}")(10) == {"a": 10}
+
+
+def test_a_running_caller_leaves_a_node_that_refuses_its_stream(programs, tmp_path):
+    for name in "12":
+        (tmp_path / name).mkdir()
+    refusing, serving = f"127.0.0.1:{free_port()}", start_node(programs, tmp_path / "2", ON)
+    second = programs.all[-1]
+    add(serving, "a", start_server(programs, "a")[1])
+    calls = start_caller(programs, f"{refusing},{serving}")
+    assert calls(10) == {"a": 10}
+    start_node(programs, tmp_path / "1", f"{ON}enableprotect = true", address=refusing)
+    second.terminate()
+    second.wait()
+    start_node(programs, tmp_path / "2", ON, address=serving)
+    add(serving, "b", start_server(programs, "b")[1])
+    eventually(lambda: "b" in calls(5), seconds=30)
+
+
+def test_a_server_that_restarts_while_it_is_listed_gets_a_new_connection(programs, tmp_path):
+    """The new connection shows that the caller has a new subchannel, without a back-off."""
+    node, address = start_node(programs, tmp_path, ON), start_server(programs, "a")[1]
+    add(node, "a", address)
+    calls, caller = start_caller(programs, node), programs.all[-1]
+    assert calls(5) == {"a": 5}
+    before = connections(caller, [address])
+    add(node, "a", address)
+    eventually(lambda: calls(5) == {"a": 5} and connections(caller, [address]) - before)

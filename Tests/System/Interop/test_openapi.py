@@ -66,13 +66,14 @@ class API:
     def parameters(self, route):
         """For each parameter outside the headers, whether it is required."""
         [operation] = self.file["paths"][f"/discovery/{route}"].values()
+        parameters = map(self.resolve, operation.get("parameters", []))
+        found = {each["name"]: each.get("required", False)
+                 for each in parameters if each["in"] == "query"}
         if "requestBody" in operation:
             body = self.resolve(operation["requestBody"])
             form = self.resolve(body["content"][FORM]["schema"])
-            return {name: name in form["required"] for name in form["properties"]}
-        parameters = map(self.resolve, operation.get("parameters", []))
-        return {each["name"]: each.get("required", False)
-                for each in parameters if each["in"] == "query"}
+            found |= {name: name in form["required"] for name in form["properties"]}
+        return found
 
     def required(self, route):
         return [name for name, required in self.parameters(route).items() if required]
@@ -89,7 +90,6 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     api.schema.validate()
     source = (ROOT / "Sources/Discovery/Wire/Requests/Route.swift").read_text()
     routes = set(re.findall(r'case \.\w+: "(.+)"', source)) - {"exchange"}
-    routes |= {"imported", "search", "status"}
     assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
 
 

@@ -4,7 +4,10 @@ import os
 import subprocess
 from pathlib import Path
 
-from support import DISCOVERY, eventually, free_port, get, needs, register
+import pytest
+
+from support import (
+    DISCOVERY, eventually, free_port, get, needs, register, start_backend, status_of)
 
 
 def start_cluster(programs, folder, launchers):
@@ -53,3 +56,50 @@ def test_a_hung_disk_forbids_a_restart(programs, tmp_path):
         return ask(nodes[0], "upgrade-check") == (1, [("store_failing", "node1")])
 
     eventually(is_forbidden, 60)
+
+
+@needs("strace")
+def test_a_file_system_without_locks_blames_no_process(programs, tmp_path):
+    node, log = f"127.0.0.1:{free_port()}", tmp_path / "log"
+    programs.start(
+        "strace", "-qq", "-o", "/dev/null", "-f", "-e", "inject=flock:error=ENOLCK",
+        "setpriv", "--pdeathsig", "KILL", DISCOVERY, "serve", "--listen", node, "--admin", "",
+        "--store", tmp_path / "store", stderr=log.open("w"))
+    eventually(lambda: "store_failing" in get(f"http://{node}/discovery/status"), 60)
+    assert "No locks available" in log.read_text() and "in use" not in log.read_text()
+
+
+@pytest.mark.parametrize("zone, env", [("new", "dev"), ("old", "prod")])
+def test_the_procedure_for_a_rename_strands_nothing(programs, tmp_path, zone, env):
+    """The steps of "Rename a zone or an env" in docs/guides/clustering.md."""
+    old, new = (f"127.0.0.1:{free_port()}" for _ in range(2))
+    ports = [int(start_backend("").rpartition(":")[2]) for _ in range(2)]
+
+    def start(address, zone, env, seeds):
+        file = tmp_path / f"{zone}-{env}.toml"
+        file.write_text(f'cluster.name = "shop"\nconsul.enabled = true\n{seeds}')
+        return programs.start(
+            DISCOVERY, "serve", "--config", file, "--listen", address, "--admin", "", "--zone",
+            zone, "--env", env, "--host", file.stem, "--store", tmp_path / file.stem)
+
+    def provide(node, port):
+        body = {"Name": "web", "ID": f"web-{port}", "Address": "127.0.0.1", "Port": port}
+        url = f"http://{node}/v1/agent/service/register"
+        eventually(lambda: status_of("PUT", url, body) == 200, 30)
+
+    def listed(node):
+        entries = json.loads(get(f"http://{node}/v1/health/service/web?passing"))
+        return [each["Service"]["Port"] for each in entries]
+
+    first = start(old, "old", "dev", "")
+    provide(old, ports[0])
+    seeds = f'nodes = ["{old}"]' if zone == "old" else f'zones.old = ["{old}"]'
+    second = start(new, zone, env, seeds)
+    provide(new, ports[1])
+    eventually(lambda: (listed(old), listed(new)) == (ports[:1], ports[1:]), 30)
+    assert status_of("PUT", f"http://{old}/v1/agent/service/deregister/web-{ports[0]}") == 200
+    for process in (first, second):
+        process.terminate()
+        assert process.wait(30) == 0
+    start(new, zone, env, "")
+    eventually(lambda: listed(new) == ports[1:] and ask(new, "status") == (0, []), 30)

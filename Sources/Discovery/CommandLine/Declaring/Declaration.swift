@@ -51,7 +51,7 @@ extension Slot where Value: ParameterValue {
         Parameter(
             kind: kind, name: name, help: help, isRequired: fallback == nil,
             isRepeating: Value.isRepeating, defaultValue: fallback?.defaultValueDescription ?? "",
-            choices: Value.choices,
+            choices: Value.choices, form: Value.form,
             assign: { word in self.given.withLock { Value.read(word, into: &$0) } })
     }
 }

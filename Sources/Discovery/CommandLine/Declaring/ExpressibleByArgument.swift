@@ -5,6 +5,8 @@ package protocol ParameterValue: Sendable {
     static var isRepeating: Bool { get }
     /// All valid words, or none if they cannot be listed.
     static var choices: [String] { get }
+    /// What an error about an invalid word says of valid words. May be empty.
+    static var form: String { get }
 
     /// Replaces or extends `value` by one word. Returns false if the word is invalid.
     static func read(_ word: String, into value: inout Self?) -> Bool
@@ -16,6 +18,7 @@ package protocol ParameterValue: Sendable {
 extension ParameterValue {
     package static var absent: Self? { nil }
     package static var isRepeating: Bool { false }
+    package static var form: String { "" }
 }
 
 /// A value that one word of the command line gives.
@@ -52,6 +55,7 @@ extension UInt64: ExpressibleByArgument {}
 extension Optional: ParameterValue where Wrapped: ExpressibleByArgument {
     package static var absent: Self? { .some(nil) }
     package static var choices: [String] { Wrapped.choices }
+    package static var form: String { Wrapped.form }
     package var defaultValueDescription: String { map(\.defaultValueDescription) ?? "" }
 
     package static func read(_ word: String, into value: inout Self?) -> Bool {

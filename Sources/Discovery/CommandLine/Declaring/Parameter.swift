@@ -57,6 +57,7 @@ struct Parameter {
     var isRepeating = false
     var defaultValue = ""
     var choices: [String] = []
+    var form = ""
     /// Gives the property a value, and returns false if the value is invalid. A flag gets the name
     /// that was typed.
     var assign: (String) -> Bool = { _ in true }

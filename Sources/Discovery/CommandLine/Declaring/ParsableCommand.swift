@@ -30,11 +30,13 @@ package struct CommandConfiguration: Sendable {
     let groups: [CommandGroup]
     /// The deprecated options of all subcommands. Only the program's configuration has aliases.
     let aliases: [Aliases.Flag]
+    /// Words that people try as a subcommand or an option, and what they mean.
+    let hints: [String: String]
 
     package init(
         commandName: String, abstract: String, discussion: String = "", version: String? = nil,
         subcommands: [any ParsableCommand.Type] = [], groupedSubcommands: [CommandGroup] = [],
-        aliases: [Aliases.Flag] = []
+        aliases: [Aliases.Flag] = [], hints: [String: String] = [:]
     ) {
         self.commandName = commandName
         self.abstract = abstract
@@ -42,6 +44,7 @@ package struct CommandConfiguration: Sendable {
         self.version = version
         groups = [CommandGroup(name: nil, subcommands: subcommands)] + groupedSubcommands
         self.aliases = aliases
+        self.hints = hints
     }
 
     package var subcommands: [any ParsableCommand.Type] { groups.flatMap(\.subcommands) }

@@ -29,7 +29,9 @@ extension ValidationError {
     }
 
     static func invalid(_ value: String, for parameter: Parameter) -> Self {
-        Self("The value \(quoted(value)) is invalid for '\(parameter.label)'", about: parameter)
+        let problem = "The value \(quoted(value)) is invalid for '\(parameter.label)'"
+        return Self(
+            problem + (parameter.form.isEmpty ? "" : ": \(parameter.form)"), about: parameter)
     }
 
     static func needless(_ value: String, of flag: String) -> Self {
@@ -42,6 +44,11 @@ extension ValidationError {
 
     static func unexpected(_ word: String, commands: [String]) -> Self {
         Self("Unexpected argument \(quoted(word))" + hint(for: word, among: commands))
+    }
+
+    static func unknown(_ word: String, meaning meant: String) -> Self {
+        let kind = word.hasPrefix("-") ? "Unknown option" : "Unexpected argument"
+        return Self("\(kind) \(quoted(word)). Did you mean '\(meant)'?")
     }
 
     private init(_ problem: String, about parameter: Parameter) {

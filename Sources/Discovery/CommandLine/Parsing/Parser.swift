@@ -26,7 +26,10 @@ struct Parser {
 
         // `help fetch --help` is still about `fetch`.
         let undeclared = words.undeclared.filter { !(command is HelpCommand && $0.asksForHelp) }
-        if let request = Request(undeclared, at: node) { throw request }
+        // Beside other words, `--version` would report the success of a command that has not run.
+        let isAlone = arguments.elementsEqual(["--version"])
+        let requests = undeclared.filter { $0.name != "--version" || isAlone }
+        if let request = Request(requests, at: node) { throw request }
         try checkLeftovers(options: undeclared, values: surplus, firstWord: arguments.first)
         for parameter in parameters where parameter.isRequired {
             guard assignments.contains(where: { $0.parameter.label == parameter.label }) else {
@@ -71,6 +74,10 @@ struct Parser {
     private func checkLeftovers(
         options: [OptionWord], values: ArraySlice<String>, firstWord: String?
     ) throws(ValidationError) {
+        let word = values.first == firstWord ? firstWord : options.first?.name
+        if let word, let meant = node.type.configuration.hints[word] {
+            throw .unknown(word, meaning: meant)
+        }
         // Behind a mistyped subcommand, every option is unknown.
         if let value = values.first, value == firstWord {
             throw .unexpected(value, commands: node.children.map(\.name))
@@ -78,7 +85,9 @@ struct Parser {
         // Behind an unknown option, the option's value is left over.
         if let option = options.first {
             let known = (node.declared + node.builtIn).flatMap(\.longNames).map { "--\($0)" }
-            throw .unknown(option: option.name, among: known)
+            let isVersion = option.name == "--version" && known.contains("--app-version")
+            if isVersion { throw .unknown(option.name, meaning: "--app-version") }
+            throw .unknown(option: option.name, among: known.filter { $0 != option.name })
         }
         if let value = values.first { throw .unexpected(value, commands: []) }
     }

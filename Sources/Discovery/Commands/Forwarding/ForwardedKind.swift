@@ -10,11 +10,7 @@ enum ForwardedKind: Equatable {
     case foreignRead(patience: Int)
     case foreignWrite
 
-    /// Longer than a node holds a poll, and shorter than any native client waits for one.
-    private static let longMilliseconds = 39_000
-    /// A node that takes longer for a response that it has at once does not work. Clients wait long
-    /// enough for a second node.
-    private static let shortMilliseconds = 5_000
+    private static let longMilliseconds = Route.poll.seconds * 1_000
     /// Longer than a node lets a client wait that asks too much. `discovery run` waits for 3 s.
     private static let patienceMilliseconds = 2_000
 
@@ -45,11 +41,9 @@ enum ForwardedKind: Equatable {
     /// How many milliseconds a node may take before the next is asked.
     var timeout: Int {
         switch self {
-        // Held, or perhaps with many instances.
-        case .native(.poll), .native(.polls), .native(.fetch), .native(.fetchs), .native(.balance),
-            .native(.fetchAll), .native(.events), .foreignRead:
-            Self.longMilliseconds
-        default: Self.shortMilliseconds
+        case .native(let route): (route ?? .register).seconds * 1_000
+        case .foreignRead: Self.longMilliseconds
+        case .foreignWrite: Route.register.seconds * 1_000
         }
     }
 

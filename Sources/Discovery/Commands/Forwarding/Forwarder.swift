@@ -20,6 +20,8 @@ final class Forwarder: LoopDelegate {
         let call: OutgoingCall
         var pending: PendingCall?
         let kind: ForwardedKind
+        /// See `KeptWrites`.
+        let mayBeKept: Bool
         /// When the present node was asked.
         var began = Clocks.monotonic
         /// How the client calls this program.
@@ -36,7 +38,11 @@ final class Forwarder: LoopDelegate {
     private var failover: Failover<Endpoint>
     /// The requests under way.
     private var forwarded: [Ticket: Forwarded] = [:]
+    /// Its first write is under way, or waits for the next attempt.
+    private var kept = KeptWrites()
 
+    private static let retryNanoseconds: UInt64 = 500_000_000
+    private static let accepted = ReplyHead(status: 200, reason: "OK", contentType: "")
     private static let replyBytesMax = 1 << 28
     private static let envoyTimeout: StaticString = "x-envoy-expected-rq-timeout-ms"
 
@@ -90,13 +96,13 @@ final class Forwarder: LoopDelegate {
         if request.acceptsGzip || path.split(separator: "/").suffix(2) != ["apps", "delta"] {
             call.headers.append((name: "Accept-Encoding", value: "gzip"))
         }
-        if !token.isEmpty {
-            call.headers.append((name: "Discovery-Token", value: token))
-        }
-        send(
-            Forwarded(
-                ticket: request.ticket, call: call, kind: kind,
-                host: request.withHeader("Host") { Self.text($0) }, node: failover.order[0]))
+        let forwarded = Forwarded(
+            ticket: request.ticket, call: call, kind: kind,
+            mayBeKept: KeptWrites.covers(request.method, path: path),
+            host: request.withHeader("Host") { Self.text($0) }, node: failover.order[0])
+        // A write must not overtake the writes that are kept.
+        guard forwarded.mayBeKept, kept.first != nil else { return send(forwarded) }
+        refuseOrKeep(forwarded, "earlier writes still wait for a node")
     }
 
     private func send(_ request: Forwarded) {
@@ -104,9 +110,8 @@ final class Forwarder: LoopDelegate {
         request.node = failover.order[0]
         request.attempts += 1
         request.began = Clocks.monotonic
-        var call = request.call
-        (call.address, call.target) = (presentAddress, request.node.path + call.target)
-        request.pending = loop.call(call) { [self, ticket = request.ticket] outcome in
+        request.pending = loop.call(addressed(request.call)) {
+            [self, ticket = request.ticket] outcome in
             guard let request = forwarded.removeValue(forKey: ticket) else { return }
             switch outcome {
             case .success(let reply): answered(request, reply)
@@ -114,6 +119,15 @@ final class Forwarder: LoopDelegate {
             }
         }
         forwarded[request.ticket] = request
+    }
+
+    /// The call for the present node, with the present token.
+    private func addressed(_ call: OutgoingCall) -> OutgoingCall {
+        var call = call
+        (call.address, call.target) = (presentAddress, failover.order[0].path + call.target)
+        let token = upstream.credentials.present.token
+        if !token.isEmpty { call.headers.append((name: "Discovery-Token", value: token)) }
+        return call
     }
 
     private var presentAddress: CallAddress {
@@ -138,6 +152,7 @@ final class Forwarder: LoopDelegate {
         {
             return send(request)
         }
+        if reply.status == 503, KeptWrites.isRegistration(request.call), keep(request) { return }
         let status = reply.status > 599 ? 502 : reply.status
         let head = ReplyHead(
             status: status, reason: status == 200 ? "OK" : "", contentType: type,
@@ -151,7 +166,11 @@ final class Forwarder: LoopDelegate {
     private func failed(_ request: Forwarded, _ failure: CallFailure) {
         failover.moveOn(from: request.node)
         if request.attempts < upstream.nodes.count, failure != .stopped { return send(request) }
-        let text = "no node of the registry answers: \(failure)"
+        refuseOrKeep(request, "no node of the registry answers: \(failure)")
+    }
+
+    private func refuseOrKeep(_ request: Forwarded, _ text: String) {
+        if keep(request) { return }
         let answer = JSONTree.object([
             JSONTree.Member(name: "code", value: .integer(-503)),
             JSONTree.Member(name: "message", value: .text(text)),
@@ -168,6 +187,55 @@ final class Forwarder: LoopDelegate {
         request.pending?.cancel()
         let waited = Int((Clocks.monotonic - request.began) / 1_000_000)
         if waited >= request.kind.patience { failover.moveOn(from: request.node) }
+    }
+
+    // MARK: Writes that are kept
+
+    /// Returns whether the client has been told that its write is accepted.
+    private func keep(_ request: Forwarded) -> Bool {
+        let isFirst = kept.first == nil
+        guard request.mayBeKept, kept.append(request.call) else { return false }
+        loop.reply(request.ticket, Self.accepted, SharedBody([]))
+        if isFirst {
+            StandardStream.error.write(
+                line: "no node takes Consul's registrations; they are kept until one does")
+            deliverKeptLater()
+        }
+        return true
+    }
+
+    private func deliverKeptLater(refusals: Int = 0) {
+        loop.at(loop.monotonicNanoseconds + Self.retryNanoseconds) { [weak self] in
+            self?.deliverKept(refusals: refusals)
+        }
+    }
+
+    /// `refusals`: how many nodes have just refused the first write with 503.
+    private func deliverKept(refusals: Int = 0) {
+        guard let call = kept.first else {
+            return StandardStream.error.write(line: "all kept registrations are delivered")
+        }
+        let node = failover.order[0]
+        _ = loop.call(addressed(call)) { [self] outcome in
+            guard case .success(let reply) = outcome, ![429, 502, 504].contains(reply.status),
+                reply.status != 503 || !KeptWrites.isRegistration(call)
+            else {
+                failover.moveOn(from: node)
+                return deliverKeptLater(refusals: refusals)
+            }
+            if reply.status == 503, refusals + 1 < upstream.nodes.count {
+                failover.moveOn(from: node)
+                return deliverKept(refusals: refusals + 1)
+            }
+            if reply.status != 200 {
+                let body = reply.decodedBody(bytesMax: Self.replyBytesMax)?.prefix(400) ?? []
+                let cause = String(decoding: body, as: UTF8.self)
+                let line = "a kept write is refused with \(reply.status): \(cause)"
+                CommandOutput.note(line)
+            }
+            kept.removeFirst()
+            deliverKept()
+        }
     }
 
     // MARK: The nodes in answers

@@ -20,5 +20,5 @@ struct ImportLog {
 
     mutating func noteSuccess() { if failure.take() != nil { write("the import goes on") } }
 
-    private func write(_ line: String) { StandardStream.error.write(line: Message.shown(line)) }
+    private func write(_ line: String) { CommandOutput.note(line) }
 }

@@ -28,12 +28,8 @@ struct ImportedPods: Sendable {
     func read(partial: Bool = false) throws(CommandFailure) -> [Pod.Key: Pod]? {
         let seconds = partial ? Self.callSeconds : 30
         guard let data = try get([("partial", "\(partial)")], seconds: seconds) else { return nil }
-        let pods = data["instances"].items.lazy.map {
-            (
-                Pod.Key(
-                    app: $0["appid"].text, zone: $0["zone"].text, hostname: $0["hostname"].text),
-                Pod($0)
-            )
+        let pods = data.instances.lazy.map {
+            (Pod.Key(app: $0.appid, zone: $0.zone, hostname: $0.hostname), Pod($0))
         }
         return Dictionary(pods) { $1 }
     }
@@ -41,18 +37,13 @@ struct ImportedPods: Sendable {
     /// Nil as for `read`.
     func digest(partial: Bool = false) throws(CommandFailure) -> UInt64? {
         try get([("digest_only", "true"), ("partial", "\(partial)")], seconds: Self.callSeconds)
-            .flatMap { UInt64($0["digest"].text, radix: 16) }
+            .flatMap { UInt64($0.digest, radix: 16) }
     }
 
-    private func get(_ more: [(String, String)], seconds: Int) throws(CommandFailure) -> JSONTree? {
-        do {
-            let answer = try registry.get(
-                path: Imports.path, [("env", env), ("source", source)] + more, seconds: seconds)
-            return answer.code == -500 ? nil : try answer.checked("").data
-        } catch {
-            guard case .refused(404, _) = error else { throw error }
-            throw .refused(code: 404, message: "the importer needs a node of release 1.2 or later")
-        }
+    private func get(_ more: Fields, seconds: Int) throws(CommandFailure) -> API.Imported? {
+        let answer = try registry.ask(
+            .imported, [("env", env), ("source", source)] + more, seconds: seconds)
+        return answer.code == -500 ? nil : try answer.data(API.Imported.self)
     }
 
     /// Pods that take traffic go first, so that no app is empty in between. Throws if no node
@@ -106,12 +97,12 @@ struct ImportedPods: Sendable {
             let entries =
                 [(Declarations.leaseKey, Declarations.permanent), (Imports.sourceKey, source)]
                 + pod.metadata.sorted(by: <).map { ($0.key, $0.value) }
-            let metadata = JSONTree.object(entries.map { .init(name: $0, value: .text($1)) })
+            let metadata = JSONMap(entries).tree
             fields += [("status", "\(pod.status.rawValue)"), ("metadata", metadata.json)]
             fields += pod.addresses.map { ("addrs", $0) }
         }
         do {
-            let answer = try registry.post(route, fields, seconds: Self.callSeconds)
+            let answer = try registry.ask(route, fields, seconds: Self.callSeconds)
             if [0, -404].contains(answer.code) { return nil }
             return .init(code: answer.code, message: answer.message)
         } catch {

@@ -114,7 +114,7 @@ struct KubernetesImportCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         Termination.begin(onHangUp: Credentials.takeHangUp)
-        let registry = try nodes.connect()
+        let registry = try nodes.connect(isFollowing: true)
         let source = "kubernetes/\(cluster)" + (namespace.map { "/\($0)" } ?? "")
         let naming = PodNaming(
             cluster: cluster, zones: Dictionary(zonePairs.map { ($0[0], $0[1]) }) { $1 },
@@ -123,7 +123,9 @@ struct KubernetesImportCommand: ClientCommand {
             otherEnv: try env.value(at: registry))
         var all: [ImportedPods] = []
         for env in naming.allEnvs {
-            all.append(ImportedPods(registry: try nodes.connect(), env: env, source: source))
+            all.append(
+                ImportedPods(
+                    registry: try nodes.connect(isFollowing: true), env: env, source: source))
         }
         if prune { return try cancelAll(all) }
         let figures = ImportMetrics(source: source, envs: naming.allEnvs)
@@ -132,8 +134,7 @@ struct KubernetesImportCommand: ClientCommand {
         // Each env has its own importer, because a node lists and compares one env at a time.
         for pods in all {
             let lag = try LagWatch(pods)
-            StandardStream.error.write(
-                line: Message.shown("importing \(source) into env \(pods.env)"))
+            CommandOutput.note("importing \(source) into env \(pods.env)")
             DispatchQueue(label: "discovery.importer").async { [allowMassCancel] in
                 var importer = Importer(
                     api: api, pods: pods, naming: naming, lag: lag, metrics: figures,

@@ -48,15 +48,14 @@ struct Pod: Equatable {
         status = serving.isEmpty ? .waiting : .up
     }
 
-    /// `instance`: an item of `Imports.path`.
-    init(_ instance: JSONTree) {
-        status = instance["status"].integer == 1 ? .up : .waiting
-        addresses = instance["addrs"].items.map(\.text)
-        let own = instance["metadata"].members.filter {
+    init(_ instance: API.ImportedInstance) {
+        status = instance.status == 1 ? .up : .waiting
+        addresses = instance.addrs
+        let own = instance.metadata.entries.filter {
             $0.name.hasPrefix(PortRole.namePrefix)
                 || [PortRole.mainKey, Declarations.machineKey, Self.retiredKey].contains($0.name)
         }
-        metadata = Dictionary(own.map { ($0.name, $0.value.text) }) { $1 }
+        metadata = Dictionary(own.map { ($0.name, $0.value) }) { $1 }
     }
 
     /// This pod with the status of `newer`. It is not up if its first address is gone.

@@ -34,15 +34,13 @@ struct AppsCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         var apps: [[String]: App] = [:]
-        for instance in try HeldInstances(nodes.connect(), withNodes: true).all {
-            let place = [instance["appid"].text, instance["env"].text]
-            if let env, env != place[1] { continue }
-            apps[place, default: App()].zones.insert(instance["zone"].text)
-            if instance["status"].integer == 1 {
-                apps[place, default: App()].up += 1
-            } else {
-                apps[place, default: App()].waiting += 1
-            }
+        let registry = try nodes.connect(seconds: HeldInstances.seconds)
+        for instance in try HeldInstances.all(withNodes: true, at: registry)
+        where instance.key.env == env ?? instance.key.env {
+            var app = apps.removeValue(forKey: [instance.key.appid, instance.key.env]) ?? App()
+            app.zones.insert(instance.key.zone)
+            if instance.isUp { app.up += 1 } else { app.waiting += 1 }
+            apps[[instance.key.appid, instance.key.env]] = app
         }
         let sorted = apps.sorted { $0.key.lexicographicallyPrecedes($1.key) }
         if format.json { try format.show(.list(sorted.map { Self.json($0.key, $0.value) })) }
@@ -58,12 +56,9 @@ struct AppsCommand: ClientCommand {
     }
 
     private static func json(_ place: [String], _ app: App) -> JSONTree {
-        .object([
-            JSONTree.Member(name: "appid", value: .text(place[0])),
-            JSONTree.Member(name: "env", value: .text(place[1])),
-            JSONTree.Member(name: "up", value: .integer(Int64(app.up))),
-            JSONTree.Member(name: "waiting", value: .integer(Int64(app.waiting))),
-            JSONTree.Member(name: "zones", value: .list(app.zones.sorted().map { .text($0) })),
+        .record([
+            "appid": .text(place[0]), "env": .text(place[1]), "up": .count(app.up),
+            "waiting": .count(app.waiting), "zones": .texts(app.zones.sorted()),
         ])
     }
 }

@@ -34,26 +34,23 @@ struct BalanceCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
         let zone = try zone.value(at: registry)
-        let env = try env.value(at: registry)
-        let answer = try registry.get(
-            .balance, [("env", env), ("appid", app.appID), ("zone", zone)]
-        ).checked("no instances of \(app.appID) in env \(env)")
-        if format.json { return try format.show(answer.data) }
-        if answer.data["instances"].items.isEmpty {
-            try StateTally.explainMissing([app.appID], env: env, at: registry).tell()
+        let app = try env.app(app.appID, at: registry)
+        let answer = try registry.ask(.balance, app.fields + [("zone", zone)])
+        if answer.code == -404 { app.suggestOthers(at: registry) }
+        try answer.checked("no instances of \(app.appid) in env \(app.env)")
+        if format.json { return try format.show(answer.rawData) }
+        let balance = try answer.data(API.Balance.self)
+        if balance.targets.isEmpty {
+            try StateTally.explainMissing([app.appid], env: app.env, at: registry).tell()
         }
         var table = TextTable("ZONE", "HOSTNAME", "WEIGHT", "SHARE", "ADDRS")
-        let total = max(1, answer.data["total_weight"].integer)
-        for row in answer.data["instances"].items {
+        for row in balance.targets {
             table.add(
-                row["zone"].text, row["hostname"].text, "\(row["weight"].integer)",
-                Self.percent(row["weight"].integer, of: total),
-                row["addrs"].items.map(\.text).joined(separator: " "))
+                row.zone, row.hostname, "\(row.weight)",
+                Self.percent(row.weight, of: balance.totalWeight), row.addrs.joined(separator: " "))
         }
         try table.show()
-        for line in try OrderText.sentences(of: app.appID, env: env, caller: zone, at: registry) {
-            try CommandOutput.write(line: Message.shown(line))
-        }
+        try CommandOutput.show(try RuleList.sentences(of: app, caller: zone, at: registry))
     }
 
     /// The percentage with one decimal place.

@@ -46,65 +46,48 @@ struct ConsumersCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        let registry = try nodes.connect()
-        let (env, name) = (try env.value(at: registry), app ?? of ?? "")
-        let data = try registry.get(
-            since13: .consumers, [("env", env), (app == nil ? "of" : "appid", name)], seconds: 30)
-        if format.json { return try format.show(data) }
-        let list = ConsumerList(data)
-        if list.isEmpty {
-            let text = app == nil ? "no read by an instance of" : "no consumer of"
-            try CommandOutput.write(
-                line: Message.shown("the nodes have seen \(text) \(name) in env \(env)"))
+        let registry = try nodes.connect(seconds: 120)
+        let name = try env.app(app ?? of ?? "", at: registry)
+        let answer = try registry.ask(
+            .consumers, [("env", name.env), (app == nil ? "of" : "appid", name.appid)])
+        let list = try answer.data(API.Consumers.self)
+        let text = app == nil ? "no read by an instance of" : "no consumer of"
+        let none = "the nodes have seen \(text) \(name.appid) in env \(name.env)"
+        if format.json {
+            try format.show(answer.rawData)
         } else {
-            try list.table.show()
+            try CommandOutput.show((list.rows.isEmpty ? [none] : list.table.lines) + list.caveats)
         }
-        for line in list.caveats { try CommandOutput.write(line: Message.shown(line)) }
+        if list.isTruncated || !list.unheard.isEmpty { throw .unreachable("") }
     }
 }
 
-/// The response to consumers, in words.
-struct ConsumerList {
-    private let data: JSONTree
-
-    init(_ data: JSONTree) { self.data = data }
-
-    private var rows: [JSONTree] { data["consumers"].items }
-
-    var isEmpty: Bool { rows.isEmpty }
-
-    var table: TextTable {
+extension API.Consumers {
+    fileprivate var table: TextTable {
         var table = TextTable(
             "READS", "CALLER", "HOST", "ADDRESS", "PROTOCOL", "PRINCIPAL", "LAST READ", "NODE")
         for row in rows {
-            let names = ["caller", "host", "address", "protocol", "principal"].map { row[$0].text }
+            let names = [row.caller, row.host, row.address, row.protocolName, row.principal]
             table.add(
-                [row["all_apps"] == .boolean(true) ? "all apps" : row["appid"].text]
-                    + names.map { $0.isEmpty ? "-" : $0 }
-                    + [Self.time(row["last_read"]), row["node"].text])
+                [row.readsAllApps ? "all apps" : row.appid] + names.map(\.orDash)
+                    + [LocalTime.text(row.lastRead), row.node])
         }
         return table
     }
 
     /// Why the list may be incomplete.
-    var caveats: [String] {
-        if data["complete"] == .boolean(true) { return [] }
-        var causes = ["the nodes know only the reads since \(Self.time(data["watched_since"]))"]
-        if rows.contains(where: { $0["all_apps"] == .boolean(true) }) {
+    fileprivate var caveats: [String] {
+        if isComplete { return [] }
+        var causes = ["the nodes know only the reads since \(LocalTime.text(watchedSince))"]
+        if rows.contains(where: \.readsAllApps) {
             causes.append("a client that reads all apps may call any of them")
         }
-        if data["truncated"] == .boolean(true) {
-            causes.append("a limit or an ACL has left consumers out")
-        }
-        if case let nodes = data["unheard"].items.map(\.text), !nodes.isEmpty {
+        if isTruncated { causes.append("a limit or an ACL has left consumers out") }
+        if !unheard.isEmpty {
             causes.append(
                 "these nodes do not answer, or are older than release 1.3: "
-                    + nodes.joined(separator: ", "))
+                    + unheard.joined(separator: ", "))
         }
         return ["The list may be incomplete:"] + causes.map { "- \($0)" }
-    }
-
-    private static func time(_ nanoseconds: JSONTree) -> String {
-        LocalTime.text(Int(nanoseconds.integer / 1_000_000_000))
     }
 }

@@ -55,8 +55,6 @@ struct EventsCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    /// Longer than a node holds the request, and then waits for its peers.
-    private static let callSeconds = 60
     /// Enough for all that a node remembers. New events could otherwise keep the list going.
     private static let pagesMax = Event.countMax / HistoryPage.eventsMax + 1
     private static let holdMilliseconds = 20_000
@@ -74,57 +72,64 @@ struct EventsCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        let registry = try nodes.connect()
+        let registry = try nodes.connect(isFollowing: follow, seconds: 3 * Route.events.seconds)
         var filter = kind.map { ("kind", $0) }
         if let app {
-            let env = try EnvOptions.value(env, at: registry)
-            filter += [("appid", app), ("env", env)]
-            AppSpelling.warn(about: app, env: env, at: registry)
+            let name = try API.AppName(app, env: env, at: registry)
+            filter += name.fields
+            name.warnOfCase(at: registry)
         } else if let env {
             filter.append(("env", env))
         }
         let length = since?.behind.milliseconds ?? (follow ? nil : 3_600_000)
-        var pages = [try ask(registry, filter + (length.map { [("since", "\($0)ms")] } ?? []))]
-        while let last = pages.last, last["more"] == .boolean(true), pages.count < Self.pagesMax {
-            pages.append(try ask(registry, filter + [("cursor", last["cursor"].text)], hold: 1))
+        let start = length.map { [("since", "\($0)ms")] } ?? []
+        var last: API.EventPage = try registry.ask(.events, filter + start).data()
+        var pages = [last]
+        while last.hasMore, pages.count < Self.pagesMax {
+            last = try registry.ask(.events, filter + [("cursor", last.cursor)], hold: 1).data()
+            pages.append(last)
         }
         var printer = EventPrinter(isJSON: format.json)
         if let length { printer.warnIfForgotten(milliseconds: length, by: pages[0]) }
         try printer.show(pages)
-        if follow { try follow(pages[pages.count - 1]["cursor"].text, filter, registry, &printer) }
-        if pages[0]["events"].items.isEmpty, !format.json {
+        if follow { try follow(last.cursor, filter, registry, &printer) }
+        if last.hasMore {
+            throw .unreachable("further events are left out: give a shorter --since")
+        }
+        if case let unheard = Set(pages.flatMap(\.unheard)), !unheard.isEmpty {
+            // A bilibili node has no events.
+            let peers = try registry.askIfServed(.status)?.data(API.Status.self).nodes ?? []
+            let exempt = peers.filter { $0.isBilibili && $0.isReachable }.map(\.address)
+            if !unheard.isSubset(of: exempt) { throw .unreachable("") }
+        }
+        if pages[0].events.isEmpty, !format.json {
             let time = DurationText.text(milliseconds: length ?? 0)
-            StandardStream.error.write(line: "no such events in the last \(time)")
+            CommandOutput.note("no such events in the last \(time)")
         }
     }
 
     private func follow(
-        _ first: String, _ filter: [(String, String)], _ registry: RegistryConnection,
+        _ first: String, _ filter: Fields, _ registry: RegistryConnection,
         _ printer: inout EventPrinter
     ) throws(CommandFailure) {
         var (cursor, isLost) = (first, false)
         while true {
-            let page: JSONTree
+            let page: API.EventPage
             do throws(CommandFailure) {
-                page = try ask(registry, filter + [("cursor", cursor)], hold: Self.holdMilliseconds)
+                let fields = filter + [("cursor", cursor)]
+                page = try registry.ask(.events, fields, hold: Self.holdMilliseconds).data()
             } catch {
                 if error.endsFollower(hasWorked: true) { throw error }
                 if !exchange(&isLost, with: true) {
                     error.tell()
-                    StandardStream.error.write(line: "trying again")
+                    CommandOutput.note("trying again")
                 }
                 sleep(1)
                 continue
             }
-            (cursor, isLost) = (page["cursor"].text, false)
+            (cursor, isLost) = (page.cursor, false)
             try printer.show([page])
         }
-    }
-
-    private func ask(_ registry: RegistryConnection, _ fields: [(String, String)], hold: Int? = nil)
-        throws(CommandFailure) -> JSONTree
-    {
-        try registry.get(since13: .events, fields, seconds: Self.callSeconds, hold: hold)
     }
 }
 
@@ -136,48 +141,34 @@ struct EventPrinter {
 
     init(isJSON: Bool) { self.isJSON = isJSON }
 
-    func warnIfForgotten(milliseconds: Int, by page: JSONTree) {
+    func warnIfForgotten(milliseconds: Int, by page: API.EventPage) {
         let asked = time(nil) - milliseconds / 1_000
-        let begin = Int(page["remembered_since"].integer / 1_000_000_000)
-        if begin > asked { warn("the nodes remember nothing from before \(LocalTime.text(begin))") }
-        let complete = Int(page["complete_since"].integer / 1_000_000_000)
+        let begin = Int(page.rememberedSince.nanoseconds / 1_000_000_000)
+        if begin > asked {
+            CommandOutput.note("the nodes remember nothing from before \(LocalTime.text(begin))")
+        }
+        let complete = Int(page.completeSince.nanoseconds / 1_000_000_000)
         guard complete > max(asked, begin) else { return }
-        warn(
+        CommandOutput.note(
             "events and authors from before \(LocalTime.text(complete)) may be missing, because a "
                 + "node has left, or has started without its history")
     }
 
-    mutating func show(_ pages: [JSONTree]) throws(CommandFailure) {
-        if pages.contains(where: { $0["gap"] == .boolean(true) }) {
-            warn("events may be missing or repeated here")
+    mutating func show(_ pages: [API.EventPage]) throws(CommandFailure) {
+        if pages.contains(where: \.hasGap) {
+            CommandOutput.note("events may be missing or repeated here")
             if isJSON { try CommandOutput.write(line: #"{"gap":true}"#) }
         }
         for event in printed.take(pages) {
             try CommandOutput.write(
-                line: isJSON ? event.json : Message.shown(EventText(event).line))
+                line: isJSON ? event.tree.sorted.json : Message.shown(event.line))
         }
-        let nodes = Set(pages.flatMap { $0["unheard"].items.map(\.text) }).sorted()
+        let nodes = Set(pages.flatMap(\.unheard)).sorted()
         guard exchange(&unheard, with: nodes) != nodes else { return }
-        warn(
+        CommandOutput.note(
             nodes.isEmpty
                 ? "all nodes answer again"
                 : "events and authors may be missing, because these nodes do not answer or are "
                     + "older than release 1.3: \(nodes.joined(separator: ", "))")
-    }
-
-    private func warn(_ text: String) { StandardStream.error.write(line: Message.shown(text)) }
-}
-
-extension RegistryConnection {
-    /// The data of a route that bilibili nodes and releases before 1.3 lack.
-    func get(since13 route: Route, _ fields: [(String, String)], seconds: Int, hold: Int? = nil)
-        throws(CommandFailure) -> JSONTree
-    {
-        do throws(CommandFailure) {
-            return try get(route, fields, seconds: seconds, hold: hold).checked("").data
-        } catch .refused(404, let message) {
-            throw .refused(
-                code: 404, message: "\(route.name) needs a node of release 1.3 (\(message))")
-        }
     }
 }

@@ -59,19 +59,26 @@ struct FetchCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    enum Status: String, ExpressibleByArgument, CaseIterable {
-        case up, waiting, all
+    /// Also takes the name of a state, which the column STATUS shows too.
+    struct Status: ExpressibleByArgument {
+        let name: String
 
-        var mask: String {
-            switch self {
-            case .up: "1"
-            case .waiting: "2"
-            case .all: "3"
-            }
+        static let choices = ["up", "waiting", "all"]
+
+        init?(argument: String) {
+            let states = InstanceState.allCases.map(\.name)
+            guard (Self.choices + states).contains(argument) else { return nil }
+            name = argument
         }
+
+        /// Nil for a state.
+        var mask: String? { Self.choices.firstIndex(of: name).map { "\($0 + 1)" } }
     }
 
-    private var isSearch: Bool { address != nil || appVersion != nil || !state.isEmpty }
+    private var isSearch: Bool {
+        address != nil || appVersion != nil || !state.isEmpty || isByState
+    }
+    private var isByState: Bool { status.map { $0.mask == nil } ?? false }
 
     func validate() throws {
         if apps.appIDs.isEmpty, !isSearch {
@@ -92,66 +99,49 @@ struct FetchCommand: ClientCommand {
     }
 
     private var states: [String] {
-        if !state.isEmpty { return state.flatMap { $0.split(separator: ",").map(String.init) } }
-        guard let status, status != .all else { return [] }
-        return InstanceState.allCases.filter { ($0 >= .unknown) == (status == .up) }.map(\.name)
+        func names(isUp: Bool) -> [String] {
+            InstanceState.allCases.filter { ($0 >= .unknown) == isUp }.map(\.name)
+        }
+        if status?.name == "waiting" { return names(isUp: false) }
+        let words = status.map { $0.name == "all" ? [] : [$0.name] } ?? state
+        return words.flatMap { $0.split(separator: ",") }
+            .flatMap { $0 == "up" ? names(isUp: true) : [String($0)] }
     }
 
     func carryOut() throws(CommandFailure) {
-        let registry = try nodes.connect()
-        let env = try env.value(at: registry)
-        let fields = [("env", env), ("zone", zone ?? "")] + apps.appIDs.map { ("appid", $0) }
-        try isSearch ? search(fields, in: env, at: registry) : fetch(fields, in: env, at: registry)
-    }
-
-    private func fetch(
-        _ fields: [(String, String)], in env: String, at registry: RegistryConnection
-    )
-        throws(CommandFailure)
-    {
-        let status = status ?? .up
-        let fields = fields + [("status", status.mask)]
-        // Nodes before release 1.3 ignore the format.
-        let answer = try registry.get(.fetchs, fields + [("format", "liveness")]).checked("")
+        let registry = try nodes.connect(seconds: isSearch ? 3 * Route.search.seconds : 30)
+        let (env, appIDs) = try API.AppName.all(apps.appIDs, env: env.env, at: registry)
+        let fields = [("env", env), ("zone", zone ?? "")] + appIDs.map { ("appid", $0) }
+        if isSearch {
+            let filter = [
+                ("address", address ?? ""), ("version", appVersion ?? ""),
+                ("state", states.joined(separator: ",")),
+            ]
+            guard try show(try registry.ask(.search, fields + filter)).isEmpty else { return }
+            for app in appIDs { API.AppName(env: env, appid: app).warnOfCase(at: registry) }
+            throw .nothing("no such instance is in env \(env)")
+        }
+        let plain = fields + [("status", status?.mask ?? "1")]
+        let answer = try registry.ask(.fetchs, plain + [("format", "liveness")])
         // That format is always by zone, and JSON has to keep the shape that the node is set to.
-        let data = format.json ? try registry.get(.fetchs, fields).checked("").data : answer.data
-        let table = try show(data, InstanceStates(answer))
-        let missing = apps.appIDs.filter { table.states[$0] == nil }
+        let found = try show(answer, as: format.json ? try registry.ask(.fetchs, plain) : nil)
+        let missing = appIDs.filter { !found.contains($0) }
         if missing.isEmpty { return }
-        if status == .up {
+        if status?.name ?? "up" == "up" {
             throw try StateTally.explainMissing(missing, env: env, zone: zone, at: registry)
         }
-        let kind = status == .waiting ? " that take no traffic" : ""
+        let kind = status?.name == "waiting" ? " that take no traffic" : ""
         throw .nothing("no instances of \(missing.joined(separator: ", ")) in env \(env)\(kind)")
     }
 
-    private func search(
-        _ fields: [(String, String)], in env: String, at registry: RegistryConnection
-    )
-        throws(CommandFailure)
-    {
-        let filter = [
-            ("address", address ?? ""), ("version", appVersion ?? ""),
-            ("state", states.joined(separator: ",")),
-        ]
-        let answer: RegistryConnection.Answer
-        do throws(CommandFailure) {
-            answer = try registry.get(path: InstanceSearch.path, fields + filter, seconds: 60)
-        } catch .refused(404, let message) {
-            throw .refused(code: 404, message: "a search needs a node of release 1.4 (\(message))")
-        }
-        guard try show(answer.checked("").data, InstanceStates(answer)).states.isEmpty else {
-            return
-        }
-        for app in apps.appIDs { AppSpelling.warn(about: app, env: env, at: registry) }
-        throw .nothing("no such instance is in env \(env)")
-    }
-
-    private func show(_ data: JSONTree, _ states: InstanceStates) throws(CommandFailure)
-        -> InstanceTable
-    {
-        let table = InstanceTable(data, states)
-        try format.json ? format.show(states.annotating(data)) : table.show()
-        return table
+    /// Returns the apps that have instances. `shaped`: the response that JSON follows.
+    private func show(_ answer: Answer, as shaped: Answer? = nil) throws(CommandFailure) -> Set<
+        String
+    > {
+        var listing: API.Listing = try answer.decode(try answer.checked().tree)
+        if let shaped { listing.apps = try shaped.data() }
+        let table = InstanceTable(listing)
+        try format.json ? format.show(table.annotating((shaped ?? answer).rawData)) : table.show()
+        return Set(table.rows.map(\.instance.key.appid))
     }
 }

@@ -3,67 +3,56 @@ internal import DiscoveryWire
 
 /// The instances of one app, sorted into those that would take traffic without a split, and others.
 struct HealthyCount {
-    private(set) var healthy: [JSONTree] = []
-    private var others: [JSONTree] = []
-    private var otherVersions: [String] = []
-    private let states: InstanceStates
+    private(set) var healthy: [API.Instance] = []
+    /// How many instances may count as soon as their checks have run.
+    private(set) var uncheckedCount = 0
+    private var others: [(instance: API.Instance, reason: String)] = []
+    private var otherVersions: Set<String> = []
+    private let table: InstanceTable
 
     private static let linesMax = 20
 
-    /// `version`: nil for any.
-    init(_ fields: [(String, String)], version: String?, at registry: RegistryConnection)
+    /// `zone`, `version`: nil for any.
+    init(of app: API.AppName, zone: String?, version: String?, at registry: RegistryConnection)
         throws(CommandFailure)
     {
-        let answer = try registry.get(.fetchs, fields + [("status", "3"), ("format", "liveness")])
-        states = InstanceStates(try answer.checked(""))
-        let zones = answer.data.members.flatMap(\.value.instancesByZone)
-        for instance in zones.flatMap(\.value.items) {
-            if let version, case let own = Self.version(of: instance), own != version {
-                otherVersions.append(own)
-            } else if isHealthy(instance) {
-                healthy.append(instance)
+        table = InstanceTable(try registry.listing(app.fields + [("zone", zone ?? "")]))
+        // Asked after the list, so that no new instance counts. Nodes before 1.5 cannot tell.
+        let answer = try registry.askIfServed(.unchecked, app.fields)
+        let unchecked = Set(try answer?.data([API.Instance].self).map(\.key.names) ?? [])
+        for (instance, standing) in table.rows {
+            let own = String(decoding: instance.content?.effectiveVersion ?? [], as: UTF8.self)
+            if own != version ?? own {
+                otherVersions.insert(own)
+            } else if let reason = Self.obstacle(of: instance, standing) {
+                others.append((instance, reason))
+            } else if unchecked.contains(instance.key.names) {
+                others.append((instance, "unchecked: its checks have not passed yet"))
+                uncheckedCount += 1
             } else {
-                others.append(instance)
+                healthy.append(instance)
             }
         }
     }
 
-    /// As `InstanceContent.effectiveVersion`.
-    private static func version(of instance: JSONTree) -> String {
-        let field = instance["version"].text
-        let text = field.isEmpty ? instance["metadata"]["version"].text : field
-        return String(decoding: Array(text.utf8)[...].trimmed, as: UTF8.self)
-    }
-
-    private func isHealthy(_ instance: JSONTree) -> Bool {
-        let isExcluded = states.state(of: instance) == InstanceState.excluded.name
-        guard let causes = states.causes(of: instance) else {
-            return isExcluded && isAlive(instance)
+    /// The state names only the first cause, and a split is no obstacle here.
+    private static func obstacle(of instance: API.Instance, _ standing: API.Standing) -> String? {
+        let isExcluded = standing.state == InstanceState.excluded.name
+        let isAlive = standing.liveness == Liveness.healthy.name
+        if isAlive, standing.causes?.allSatisfy({ $0 == Cause.split.name }) ?? isExcluded {
+            return nil
         }
-        return isAlive(instance) && causes.allSatisfy { $0 == Cause.split.name }
-    }
-
-    private func isAlive(_ instance: JSONTree) -> Bool {
-        states.liveness(of: instance) == Liveness.healthy.name
-    }
-
-    private func reason(of instance: JSONTree) -> String {
-        var state = states.state(of: instance)
-        // The state names only the first cause, and a split is no reason here.
-        if state == InstanceState.excluded.name {
-            state = (isAlive(instance) ? InstanceState.waiting : .unknown).name
-        }
-        let health = instance["metadata"][Health.markKey].text
-        return health.isEmpty ? state : "\(state): \(health)"
+        let state = isExcluded ? (isAlive ? InstanceState.waiting : .unknown).name : standing.state
+        return instance.metadata[Health.markKey].map { "\(state): \($0)" } ?? state
     }
 
     var explanation: [String] {
         var lines = others.prefix(Self.linesMax).map {
-            Message.shown("\($0["hostname"].text) in \($0["zone"].text) is \(reason(of: $0))")
+            Message.shown("\($0.key.hostname) in \($0.key.zone) is \($1)")
         }
         if others.count > Self.linesMax { lines.append("and \(others.count - Self.linesMax) more") }
-        if others.isEmpty { lines.append("no further such instance is registered") }
-        let versions = Set(otherVersions).sorted().prefix(8).map { $0.isEmpty ? "(none)" : $0 }
+        if others.isEmpty { lines.append("no further such instance is listed") }
+        let versions = otherVersions.sorted().prefix(8).map { $0.isEmpty ? "(none)" : $0 }
         if !versions.isEmpty {
             lines.append(Message.shown("other versions: \(versions.joined(separator: ", "))"))
         }
@@ -71,10 +60,7 @@ struct HealthyCount {
     }
 
     var tree: JSONTree {
-        .record([
-            "healthy": states.annotating(.list(healthy)),
-            "not_healthy": .list(
-                others.map { states.annotating($0).adding(["reason": .text(reason(of: $0))]) }),
-        ])
+        let rest = others.map { table.annotating($0.tree).adding(["reason": .text($1)]) }
+        return .record(["healthy": table.annotating(healthy.tree), "not_healthy": .list(rest)])
     }
 }

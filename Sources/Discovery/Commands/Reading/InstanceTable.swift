@@ -1,53 +1,48 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// The instances in the `data` of fetchs or polls.
+/// The instances of a listing, with their states.
 struct InstanceTable {
-    private var table: TextTable
-    /// The states of the instances by app. Apps without instances are left out.
-    private(set) var states: [String: [String]] = [:]
-    private let appsFailingOpen: [String]
+    let rows: [(instance: API.Instance, standing: API.Standing)]
+    private let standings: [[String]: API.Standing]
 
-    init(_ data: JSONTree, _ known: InstanceStates) {
-        let notServing = known.all
-        let hasLiveness = notServing.contains { $0["liveness"].text != Liveness.healthy.name }
-        let failingOpen = notServing.filter { $0["failing_open"] == .boolean(true) }
-        appsFailingOpen = Set(failingOpen.map { $0["appid"].text }).sorted()
-        let instances = data.members.flatMap(\.value.instancesByZone).flatMap(\.value.items)
-        let hasHealth = instances.contains { !$0["metadata"][Health.markKey].text.isEmpty }
-        var head = ["APP", "ZONE", "HOSTNAME", "STATUS", "WEIGHT", "VERSION", "ADDRS"]
-        if hasLiveness { head.append("LIVENESS") }
-        if hasHealth { head.append("HEALTH") }
-        table = TextTable(head)
-        for app in data.members {
-            for zone in app.value.instancesByZone {
-                for instance in zone.value.items {
-                    let (isUp, state) = (instance["status"].integer == 1, known.state(of: instance))
-                    states[app.name, default: []].append(state)
-                    let health = Self.orDash(instance["metadata"][Health.markKey].text)
-                    var cells = [
-                        app.name, zone.name, instance["hostname"].text,
-                        isUp ? "up" : state,
-                        Self.orDash(instance["metadata"]["weight"].text),
-                        Self.orDash(instance["version"].text),
-                        instance["addrs"].items.map(\.text).joined(separator: " "),
-                    ]
-                    if hasLiveness { cells.append(known.liveness(of: instance)) }
-                    if hasHealth { cells.append(health) }
-                    table.add(cells)
-                }
-            }
-        }
+    init(_ listing: API.Listing) {
+        rows = listing.rows
+        standings = Dictionary(rows.map { ($0.instance.key.names, $0.standing) }) { $1 }
     }
-
-    private static func orDash(_ text: String) -> String { text.isEmpty ? "-" : text }
 
     /// Prints nothing, not even a head, if there are no instances.
     func show() throws(CommandFailure) {
-        if !states.isEmpty { try table.show() }
-        for appID in appsFailingOpen {
-            StandardStream.error.write(line: Message.shown(InstanceStory.failingOpen(appID)))
+        let hasLiveness = rows.contains { $0.standing.liveness != Liveness.healthy.name }
+        let hasHealth = rows.contains { $0.instance.metadata[Health.markKey] != nil }
+        var table = TextTable(
+            ["APP", "ZONE", "HOSTNAME", "STATUS", "WEIGHT", "VERSION", "ADDRS"]
+                + (hasLiveness ? ["LIVENESS"] : []) + (hasHealth ? ["HEALTH"] : []))
+        for (instance, standing) in rows {
+            var cells = [
+                instance.key.appid, instance.key.zone, instance.key.hostname,
+                instance.isUp ? "up" : standing.state, instance.metadata["weight"]?.orDash ?? "-",
+                instance.version.orDash, instance.addrs.joined(separator: " "),
+            ]
+            if hasLiveness { cells.append(standing.liveness) }
+            if hasHealth { cells.append(instance.metadata[Health.markKey]?.orDash ?? "-") }
+            table.add(cells)
         }
+        if !rows.isEmpty { try table.show() }
+        for appID in Set(rows.filter(\.standing.isFailingOpen).map(\.standing.appid)).sorted() {
+            CommandOutput.note(InstanceStory.failingOpen(appID))
+        }
+    }
+
+    /// Gives each instance in the tree its `state` and its `liveness`.
+    func annotating(_ tree: JSONTree) -> JSONTree {
+        if let items = tree.itemsIfAny { return .list(items.map(annotating)) }
+        guard let members = tree.membersIfAny else { return tree }
+        if let key = API.Key(tree), let standing = standings[key.names] {
+            return tree.adding([
+                "state": .text(standing.state), "liveness": .text(standing.liveness),
+            ])
+        }
+        return .object(members.map { .init(name: $0.name, value: annotating($0.value)) })
     }
 }

@@ -22,12 +22,11 @@ struct NodesCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func carryOut() throws(CommandFailure) {
-        let answer = try nodes.connect().get(.nodes, []).checked("no nodes")
-        if format.json { return try format.show(answer.data) }
+        let answer = try nodes.connect().ask(.nodes).checked("no nodes")
+        if format.json { return try format.show(answer.rawData) }
         var table = TextTable("ADDR", "ZONE", "REACHED")
-        for node in answer.data.items {
-            table.add(
-                node["addr"].text, node["zone"].text, node["status"].integer == 0 ? "yes" : "no")
+        for node in try answer.data([API.Node].self) {
+            table.add(node.address, node.zone, node.status == 0 ? "yes" : "no")
         }
         try table.show()
     }

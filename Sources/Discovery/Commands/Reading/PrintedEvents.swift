@@ -4,11 +4,6 @@ internal import DiscoveryWire
 /// The events that a command has printed lately. A node repeats the last minute to a reader that
 /// comes from another node, and a restarted node may have recorded a registration a second time.
 struct PrintedEvents {
-    /// Without the author, which only some nodes know.
-    private static let fields = [
-        "time", "kind", "version", "env", "appid", "zone", "hostname", "rule",
-    ]
-
     /// Two generations of hashes. Together they cover all events that a node remembers.
     private var current: Set<Int> = []
     private var previous: Set<Int> = []
@@ -17,20 +12,23 @@ struct PrintedEvents {
     private var isReplaying = true
 
     /// The events of the pages that are to be printed, the oldest first.
-    mutating func take(_ pages: [JSONTree]) -> [JSONTree] {
-        let mayRepeat = isReplaying || pages.contains { $0["gap"] == .boolean(true) }
-        isReplaying = mayRepeat && pages.last?["more"] == .boolean(true)
+    mutating func take(_ pages: [API.EventPage]) -> [API.Event] {
+        let mayRepeat = isReplaying || pages.contains(where: \.hasGap)
+        isReplaying = mayRepeat && pages.last?.hasMore == true
         // A node gives the events that it has learned of late on a later page.
-        let events = pages.flatMap { $0["events"].items }.map {
-            (time: $0["time"].integer, event: $0)
+        return pages.flatMap(\.events).sorted { $0.time < $1.time }.filter {
+            insert($0) || !mayRepeat
         }
-        return events.sorted { $0.time < $1.time }.map(\.event).filter { insert($0) || !mayRepeat }
     }
 
-    /// Returns whether the event is new.
-    private mutating func insert(_ event: JSONTree) -> Bool {
+    /// Returns whether the event is new. Its author does not count, because only some nodes know
+    /// it.
+    private mutating func insert(_ event: API.Event) -> Bool {
         if current.count == Event.countMax { previous = exchange(&current, with: []) }
-        let hash = Self.fields.map { event[$0].json }.hashValue
+        let names = [
+            event.kindName, event.env, event.appid, event.zone, event.hostname, event.rule,
+        ]
+        let hash = (names + ["\(event.time.nanoseconds) \(event.version)"]).hashValue
         return !previous.contains(hash) && current.insert(hash).inserted
     }
 }

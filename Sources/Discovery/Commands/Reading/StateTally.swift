@@ -18,10 +18,9 @@ struct StateTally {
     static func all(
         of appIDs: [String], env: String, zone: String? = nil, at registry: RegistryConnection
     ) throws(CommandFailure) -> [String: StateTally] {
-        let fields = [("env", env), ("zone", zone ?? ""), ("status", "3"), ("format", "liveness")]
-        let answer = try registry.get(.fetchs, fields + appIDs.map { ("appid", $0) })
-        return InstanceTable(answer.data, InstanceStates(answer)).states
-            .mapValues(StateTally.init)
+        let fields = [("env", env), ("zone", zone ?? "")] + appIDs.map { ("appid", $0) }
+        return Dictionary(grouping: try registry.listing(fields).rows, by: \.instance.key.appid)
+            .mapValues { StateTally(states: $0.map(\.standing.state)) }
     }
 
     /// Says why a read has found no instance of these apps. `zone`: nil for all.
@@ -31,7 +30,7 @@ struct StateTally {
         let tallies = try all(of: appIDs, env: env, zone: zone, at: registry)
         let place = "in env \(env)" + (zone.map { ", zone \($0)" } ?? "")
         let absent = appIDs.filter { tallies[$0] == nil }
-        for app in absent { AppSpelling.warn(about: app, env: env, at: registry) }
+        for app in absent { API.AppName(env: env, appid: app).suggestOthers(at: registry) }
         let lines = appIDs.compactMap { app in
             tallies[app].map {
                 "no instance of \(app) \(place) takes traffic: \($0.text); "

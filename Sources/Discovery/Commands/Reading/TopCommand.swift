@@ -22,7 +22,7 @@ struct TopCommand: ClientCommand {
               $ discovery top --once
 
             EXIT CODES
-              0 done   3 no node responds   4 a setting is wrong   64 wrong usage
+              0 done   3 a node does not respond   4 a setting is wrong   64 wrong usage
             """)
 
     @Option(
@@ -50,7 +50,8 @@ struct TopCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let addresses = try NodeOptions.adminAddresses(admin)
-        let caller = try RegistryConnection(addresses)
+        let caller = try RegistryConnection(
+            addresses, until: once ? try .usual(seconds: nil) : .none)
         // In a pipe or a file the looks are written one after the other.
         let isLive = !once && !format.json && isatty(STDOUT_FILENO) == 1
         var before = look(addresses, caller)
@@ -61,10 +62,8 @@ struct TopCommand: ClientCommand {
             let text = format.json ? view.tree.json : view.lines.joined(separator: "\n")
             try CommandOutput.write(line: isLive ? TopCommand.clear + text : text)
             if once {
-                if now.allSatisfy({ $0.samples == nil }) {
-                    throw .unreachable(now.map(\.failure).joined(separator: "\n"))
-                }
-                return
+                if now.allSatisfy({ $0.samples != nil }) { return }
+                throw .unreachable(now.map(\.failure).joined(separator: "\n"))
             }
             before = now
         }

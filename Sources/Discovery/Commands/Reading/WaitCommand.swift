@@ -1,5 +1,4 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
@@ -11,8 +10,9 @@ struct WaitCommand: ClientCommand {
         abstract: "Wait until an app has enough healthy instances.",
         discussion: """
             Use this command between the steps of a deployment. An instance counts if it is \
-            serving, or if only a split of 0 % keeps it from that. At the time-out, the command \
-            says which instances do not count, and why.
+            serving, or if only a split of 0 % keeps it from that. The checks of a new instance \
+            must have passed. At the time-out, the command says which instances do \
+            not count, and why.
 
             EXAMPLE
               $ discovery wait demo.hello --healthy 3 --app-version 2 --timeout 5m
@@ -46,6 +46,8 @@ struct WaitCommand: ClientCommand {
     private static let holdMilliseconds = 2_000
     /// Keeps an app that changes all the time from being fetched without a pause.
     private static let pauseMicroseconds: UInt32 = 200_000
+    /// For the last look, which begins at the time-out.
+    private static let graceMilliseconds = 3_000
 
     func validate() throws {
         if healthy < 1 { throw ValidationError("--healthy must be 1 or more.") }
@@ -57,27 +59,38 @@ struct WaitCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        let registry = try nodes.connect()
-        let deadline = Clocks.now.monotonic + timeout.milliseconds * TimeSpan.millisecond
-        let env = try env.value(at: registry)
-        let fields = [("env", env), ("appid", app.appID), ("zone", zone ?? "")]
-        AppSpelling.warn(about: app.appID, env: env, at: registry)
+        let end = Deadline.after(milliseconds: timeout.milliseconds)
+        let registry = try RegistryConnection(
+            try nodes.addresses,
+            until: .after(milliseconds: timeout.milliseconds + Self.graceMilliseconds))
+        let app = try env.app(app.appID, at: registry)
+        app.warnOfCase(at: registry)
         var latest: [String: Int64] = [:]
         while true {
-            let isOver = Clocks.now.monotonic >= deadline
             do throws(CommandFailure) {
-                let count = try HealthyCount(fields, version: appVersion, at: registry)
-                if count.healthy.count >= healthy || isOver { return try finish(count) }
-                let left = Int((deadline - Clocks.now.monotonic) / TimeSpan.millisecond)
-                let hold = max(1, min(left, Self.holdMilliseconds))
-                let answer = try registry.poll(seconds: 10, hold: hold) {
-                    fields + [("latest_timestamp", "\(latest["\($0)"] ?? 0)")]
+                let count = try HealthyCount(of: app, zone: zone, version: appVersion, at: registry)
+                let left = end.millisecondsLeft
+                if count.healthy.count >= healthy { return try finish(count) }
+                // The first look has begun their checks, and a passing check ends no poll.
+                if count.healthy.count + count.uncheckedCount >= healthy,
+                    registry.deadline.millisecondsLeft > Self.graceMilliseconds / 3
+                {
+                    usleep(Self.pauseMicroseconds)
+                    continue
                 }
-                if let time = answer.data[app.appID]["latest_timestamp"].integerIfAny {
-                    latest["\(answer.node)"] = time
+                if left == 0 { return try finish(count) }
+                let answer = try registry.ask(
+                    .polls, seconds: 10, hold: min(left, Self.holdMilliseconds)
+                ) {
+                    app.fields + [
+                        ("zone", zone ?? ""), ("latest_timestamp", "\(latest["\($0)"] ?? 0)"),
+                    ]
+                }
+                if answer.code == 0, let news = try answer.data(JSONMap<API.App>.self)[app.appid] {
+                    latest["\(answer.node)"] = news.latest
                 }
             } catch {
-                if isOver || !error.mayPass { throw error }
+                if end.millisecondsLeft == 0 || !error.mayPass { throw error }
                 sleep(1)
             }
             usleep(Self.pauseMicroseconds)
@@ -89,7 +102,7 @@ struct WaitCommand: ClientCommand {
         let summary = "healthy instances of \(name): \(count.healthy.count), wanted: \(healthy)"
         if format.json { try format.show(count.tree) }
         guard count.healthy.count < healthy else {
-            if !format.json { try CommandOutput.write(line: Message.shown(summary)) }
+            if !format.json { try CommandOutput.show([summary]) }
             return
         }
         throw .nothing((["time-out; \(summary)"] + count.explanation).joined(separator: "\n"))

@@ -39,62 +39,47 @@ struct WhyCommand: ClientCommand {
     private static let pauseSeconds: UInt32 = 1
 
     func carryOut() throws(CommandFailure) {
-        let registry = try nodes.connect()
-        let env = try env.value(at: registry)
-        var fields = [("env", env), ("appid", app.appID)]
-        var names: InstanceNames?
-        if let given = host.hostname {
-            names = try InstanceNames(given, of: app.appID, env: env, at: registry)
+        let registry = try nodes.connect(isFollowing: follow)
+        let app = try env.app(app.appID, at: registry)
+        let names = try host.hostname.map { given throws(CommandFailure) in
+            try InstanceNames(given, of: app, at: registry)
         }
         let hostname = try names?.hostname
-        if let hostname { fields.append(("hostname", hostname)) }
         var told: Set<String> = []
         while true {
-            let answer = try registry.get(.why, fields).checked("")
-            var story = InstanceStory(answer.data, hostname: hostname)
-            if format.json {
-                if told.insert(answer.data["events"].json).inserted { try format.show(answer.data) }
-            } else {
-                for event in story.events where told.insert(event.json).inserted {
-                    try CommandOutput.write(line: Message.shown(story.line(event)))
-                }
+            let answer = try registry.ask(.why, app.fields + [("hostname", hostname ?? "")])
+            let data = try answer.data(API.Story.self)
+            var story = InstanceStory(data, hostname: hostname)
+            if !format.json {
+                let news = data.events.filter { told.insert($0.tree.json).inserted }
+                try CommandOutput.show(news.map(story.line))
+            } else if told.insert(data.events.tree.json).inserted {
+                try format.show(answer.rawData)
             }
-            if !follow {
-                if hostname == nil {
-                    story.states = try StateTally.all(of: [app.appID], env: env, at: registry)[
-                        app.appID]
-                }
-                try end(story, hostname, env, hint: names?.hint ?? "")
-                let orders =
-                    format.json
-                    ? [] : try OrderText.sentences(of: app.appID, env: env, at: registry)
-                for line in orders { try CommandOutput.write(line: Message.shown(line)) }
-                return
+            if follow {
+                sleep(Self.pauseSeconds)
+                continue
             }
-            sleep(WhyCommand.pauseSeconds)
-        }
-    }
-
-    private func end(
-        _ story: InstanceStory, _ hostname: String?, _ env: String, hint: String
-    ) throws(CommandFailure) {
-        guard let sentence = story.sentence else {
-            let name = hostname.map { "\($0) of \(app.appID)" } ?? "an app \(app.appID)"
+            if hostname == nil {
+                story.states = try StateTally.all(of: [app.appid], env: app.env, at: registry)[
+                    app.appid]
+            }
+            if let sentence = story.sentence, !format.json {
+                try CommandOutput.show(
+                    sentence.split(separator: "\n").map(String.init)
+                        + (data.isFailingOpen ? [InstanceStory.failingOpen(app.appid)] : [])
+                        + (try RuleList.sentences(of: app, at: registry)))
+            }
+            guard data.unheard.isEmpty else {
+                let nodes = data.unheard.joined(separator: ", ")
+                throw .unreachable("no answer from these nodes, which may know more: \(nodes)")
+            }
+            if story.sentence != nil { return }
+            if hostname == nil { app.suggestOthers(at: registry) }
+            let name = hostname.map { "\($0) of \(app.appid)" } ?? "an app \(app.appid)"
             throw .nothing(
-                "no node remembers \(name) in env \(env): it has never registered, or "
-                    + "that was long ago\(hint)")
-        }
-        if format.json { return }
-        for line in sentence.split(separator: "\n") {
-            try CommandOutput.write(line: Message.shown(String(line)))
-        }
-        if story.isFailingOpen {
-            try CommandOutput.write(line: Message.shown(InstanceStory.failingOpen(app.appID)))
-        }
-        if !story.unheard.isEmpty {
-            let nodes = story.unheard.joined(separator: ", ")
-            try CommandOutput.write(
-                line: Message.shown("no answer from these nodes: \(nodes)"))
+                "no node remembers \(name) in env \(app.env): it has never registered, or "
+                    + "that was long ago\(names?.hint ?? "")")
         }
     }
 }

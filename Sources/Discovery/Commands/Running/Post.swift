@@ -10,9 +10,9 @@ struct Post {
         let addresses: [String]
 
         /// A `set` at a Go node replaces all metadata, so the addresses decide without an id.
-        func owns(_ instance: JSONTree) -> Bool {
-            let found = instance["metadata"][Self.key].text
-            let others = instance["addrs"].items.map(\.text).joined(separator: ",")
+        func owns(_ instance: API.Instance) -> Bool {
+            let found = instance.metadata[Self.key] ?? ""
+            let others = instance.addrs.joined(separator: ",")
             return found.isEmpty
                 ? others.isEmpty || others == addresses.joined(separator: ",") : found == id
         }
@@ -47,7 +47,7 @@ struct Post {
     mutating func complete(_ instance: InstanceOptions) -> Bool {
         if !key.isEmpty { return true }
         do throws(CommandFailure) {
-            key = try instance.fields(at: caller, seconds: callSeconds)
+            key = try instance.key(at: caller, seconds: callSeconds).fields
             return true
         } catch {
             note("\(error)", of: .register)
@@ -56,14 +56,13 @@ struct Post {
     }
 
     /// The instances that have this name now; nil if no node says.
-    func holders() -> [JSONTree]? {
+    func holders() -> [API.Instance]? {
         let fields = key.filter { $0.0 != "hostname" } + [("status", "3")]
         do throws(CommandFailure) {
-            let answer = try caller.get(.fetch, fields, seconds: callSeconds)
-            guard answer.code == 0 || answer.code == -404 else { return nil }
+            let answer = try caller.ask(.fetch, fields, seconds: callSeconds)
+            if answer.code == -404 { return [] }
             let hostname = key.first { $0.0 == "hostname" }?.1
-            return answer.data.instancesByZone.flatMap(\.value.items)
-                .filter { $0["hostname"].text == hostname }
+            return try answer.data(API.App.self).instances.filter { $0.key.hostname == hostname }
         } catch {
             return nil
         }
@@ -82,9 +81,11 @@ struct Post {
         var failure = ""
         var code: Int?
         do throws(CommandFailure) {
-            let answer = try caller.post(route, key + fields, seconds: callSeconds)
+            let answer = try caller.ask(route, key + fields, seconds: callSeconds)
             code = answer.code
-            if route == .renew, code == 0, !owner.owns(answer.data) {
+            if route == .renew, code == 0, let held = API.Instance(answer.rawData),
+                !owner.owns(held)
+            {
                 (isDisplaced, isRegistered) = (true, false)
                 StandardStream.error.write(
                     line: "discovery run: another program has registered under this name; this "

@@ -48,7 +48,7 @@ final class Registered: Sendable {
     ) throws(CommandFailure) {
         instance = run.instance
         do throws(CommandFailure) {
-            key = try instance.fields(at: caller, seconds: callSeconds)
+            key = try instance.key(at: caller, seconds: callSeconds).fields
         } catch {
             // The program starts also if no node answers. Only a wrong setting is an error.
             if case .broken = error { throw error }
@@ -206,13 +206,12 @@ final class Registered: Sendable {
     private func warnOfOther(_ post: Post) {
         let name = Dictionary(post.key) { $1 }
         for instance in post.holders() ?? [] {
-            let others = instance["addrs"].items.map(\.text)
+            let others = instance.addrs
             if others == owner.addresses { continue }
-            StandardStream.error.write(
-                line: Message.shown(
-                    "discovery run: this program replaces \(name["hostname"] ?? "") at "
-                        + "\(others.joined(separator: " ")). If both run, give one of them another "
-                        + "name: discovery run \(name["appid"] ?? "") NAME …"))
+            CommandOutput.note(
+                "discovery run: this program replaces \(name["hostname"] ?? "") at "
+                    + "\(others.joined(separator: " ")). If both run, give one of them another "
+                    + "name: discovery run \(name["appid"] ?? "") NAME …")
         }
     }
 }

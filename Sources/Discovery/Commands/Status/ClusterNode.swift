@@ -1,51 +1,65 @@
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// A node that is registered in `infra.discovery`.
+/// A node of the cluster.
 struct ClusterNode: Sendable {
+    static let app = "infra.discovery"
+
+    /// Empty if no node knows it.
     let name: String
     let zone: String
     let version: String
-    /// Where a command calls it.
-    let address: Endpoint
     /// The address by which the other nodes know it.
     let advertised: String
+    /// Where a command calls it. Nil if the node is not registered, or not with the command's
+    /// scheme: a token that is meant for TLS is never sent without.
+    var address: Endpoint?
     var responds = false
     /// The longest time for which a write of another node has been waiting for this one.
     var lagMilliseconds: Int64 = 0
 
+    /// A bilibili node registers itself without a version.
+    var isBilibili: Bool { version.isEmpty }
+
     /// As the nodes call it in their problems.
-    var title: String { "\(name) (\(advertised))" }
+    var title: String { name.isEmpty ? advertised : "\(name) (\(advertised))" }
+    var shownAddress: String { address?.description ?? advertised }
 
     var tree: JSONTree {
         .record([
             "name": .text(name), "zone": .text(zone), "version": .text(version),
-            "address": .text("\(address)"), "responds": .boolean(responds),
+            "address": .text(shownAddress), "responds": .boolean(responds),
             "lag_milliseconds": .integer(lagMilliseconds),
         ])
     }
 
-    /// Nil if the node lists none: a bilibili node has them in its own env only.
-    static func all(at registry: RegistryConnection, seconds: Int = 10) throws(CommandFailure)
-        -> [ClusterNode]?
+    /// The registered nodes. Nil if the node lists none: a bilibili node has them in its own env
+    /// only.
+    static func all(at registry: RegistryConnection, env: String = "any", seconds: Int? = nil)
+        throws(CommandFailure) -> [ClusterNode]?
     {
-        let query = [("env", "any"), ("appid", "infra.discovery"), ("status", "1")]
-        let answer = try registry.get(.fetch, query, seconds: seconds)
+        let query = [("env", env), ("appid", app), ("status", "1")]
+        let answer = try registry.ask(.fetch, query, seconds: seconds)
         if answer.code == -404 { return nil }
-        let instances = try answer.checked("").data.instancesByZone.flatMap(\.value.items)
-        return instances.compactMap { ClusterNode($0, isSecure: answer.node.isSecure) }
+        return try answer.data(API.App.self).instances.map { instance in
+            let plain = instance.addrs.first { $0.hasPrefix("http://") }
+                .flatMap { Endpoint(url: String($0.dropFirst("http://".count))) }
+            let secure = instance.addrs.first { $0.hasPrefix("https://") }.flatMap {
+                Endpoint(url: $0)
+            }
+            return ClusterNode(
+                name: instance.key.hostname, zone: instance.key.zone, version: instance.version,
+                advertised: (plain ?? secure)?.description ?? "",
+                address: answer.node.isSecure ? secure : plain)
+        }
     }
 
-    /// A node without TLS is not called by a command that uses TLS, and so is left out.
-    private init?(_ instance: JSONTree, isSecure: Bool) {
-        let urls = instance["addrs"].items.map(\.text)
-        let plain = urls.first { $0.hasPrefix("http://") }
-            .flatMap { Endpoint(url: String($0.dropFirst("http://".count))) }
-        let secure = urls.first { $0.hasPrefix("https://") }.flatMap { Endpoint(url: $0) }
-        guard let address = isSecure ? secure : plain else { return nil }
-        (name, zone, version) = (
-            instance["hostname"].text, instance["zone"].text, instance["version"].text
-        )
-        (self.address, advertised) = (address, "\(plain ?? address)")
+    /// Finds the nodes at a bilibili node too. Only its list of all instances tells its env.
+    static func allInAnyEnv(at registry: RegistryConnection) throws(CommandFailure) -> [ClusterNode]
+    {
+        if let nodes = try all(at: registry) { return nodes }
+        let own = try HeldInstances.all(withNodes: true, at: registry).first { $0.key.appid == app }
+        guard let own else { return [] }
+        return try all(at: registry, env: own.key.env) ?? []
     }
 }

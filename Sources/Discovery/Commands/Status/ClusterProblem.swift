@@ -1,40 +1,33 @@
 internal import DiscoveryWire
 
-/// A problem that nodes report, or that shows when a command compares them. Kind and severity are
-/// texts, because a node of a later release may know more.
+/// A problem that nodes report, or that shows when a command compares them.
 struct ClusterProblem {
-    let kind: String
-    let subject: String
-    let text: String
-    private(set) var severity = Problem.Severity.critical.rawValue
-    private(set) var blocksRestart = true
+    private(set) var body: API.Problem
     /// The names of the nodes that report it.
-    private(set) var reporters: [String] = []
+    private var reporters: [String] = []
 
+    /// Something that the command could not see, or that forbids a restart.
     init(_ kind: String, _ subject: String, _ text: String) {
-        (self.kind, self.subject, self.text) = (kind, subject, text)
+        body = API.Problem(Problem(.notReady, subject, .critical, blocksRestart: true, text))
+        body.kind = kind
     }
 
-    init(_ tree: JSONTree, reportedBy node: String) {
-        self.init(tree["kind"].text, tree["subject"].text, tree["text"].text)
-        (severity, reporters) = (tree["severity"].text, [node])
-        blocksRestart = tree["blocks_restart"] == .boolean(true)
-    }
+    init(_ body: API.Problem, reportedBy node: String) { (self.body, reporters) = (body, [node]) }
 
-    private var isCritical: Bool { severity == Problem.Severity.critical.rawValue }
+    private var isCritical: Bool { body.severity == Problem.Severity.critical.rawValue }
 
     /// Has each problem once, as grave as any node sees it. The critical ones come first.
     static func merged(_ all: [ClusterProblem]) -> [ClusterProblem] {
         var (merged, places) = ([ClusterProblem](), [[String]: Int]())
         for problem in all {
-            guard let place = places[[problem.kind, problem.subject]] else {
-                places[[problem.kind, problem.subject]] = merged.count
+            guard let place = places[[problem.body.kind, problem.body.subject]] else {
+                places[[problem.body.kind, problem.body.subject]] = merged.count
                 merged.append(problem)
                 continue
             }
             merged[place].reporters += problem.reporters
-            if problem.isCritical { merged[place].severity = problem.severity }
-            if problem.blocksRestart { merged[place].blocksRestart = true }
+            if problem.isCritical { merged[place].body.severity = problem.body.severity }
+            if problem.body.blocksRestart { merged[place].body.blocksRestart = true }
         }
         return merged.filter(\.isCritical) + merged.filter { !$0.isCritical }
     }
@@ -43,15 +36,9 @@ struct ClusterProblem {
     func line(among nodeCount: Int) -> String {
         let isPlain =
             reporters.isEmpty || reporters.count == nodeCount
-            || (reporters.count == 1 && subject.contains("\(reporters[0]) ("))
-        return isPlain ? text : "\(text) (seen by \(reporters.joined(separator: ", ")))"
+            || (reporters.count == 1 && body.subject.contains("\(reporters[0]) ("))
+        return body.text + (isPlain ? "" : " (seen by \(reporters.joined(separator: ", ")))")
     }
 
-    var tree: JSONTree {
-        .record([
-            "kind": .text(kind), "subject": .text(subject), "severity": .text(severity),
-            "text": .text(text), "blocks_restart": .boolean(blocksRestart),
-            "seen_by": .texts(reporters),
-        ])
-    }
+    var tree: JSONTree { body.tree.adding(["seen_by": .texts(reporters)]) }
 }

@@ -1,36 +1,33 @@
-internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization
 
-/// What all nodes of a cluster say of themselves. They are asked at the same time, so dead nodes
-/// cost one time-out together.
+/// What all nodes of a cluster say of themselves. They are asked side by side, so dead nodes cost
+/// one time-out together.
 struct ClusterStatus {
-    private struct Report: Sendable {
-        /// The data of the route `status`.
-        let data: JSONTree
-        /// Nil if the node does not say.
-        let registeredCount: Int?
-    }
-
-    private typealias Reply = Result<Report, CommandFailure>
+    /// `registeredCount`: nil if the node does not say.
+    private typealias Reply = Result<(status: API.Status, registeredCount: Int?), CommandFailure>
 
     static let seconds = 3
+    private static let nodesAtOnce = 128
 
+    /// The registered nodes, and then those that only their peers know.
     private(set) var nodes: [ClusterNode]
+    let registeredCount: Int
     private(set) var problems: [ClusterProblem] = []
     /// The most problems that a node has left out of its list.
-    private(set) var unlistedCount: Int64 = 0
+    private(set) var omittedCount = 0
+    /// Whether a problem that forbids a restart may be among the omitted ones.
+    private(set) var mayOmitObstacle = false
 
     /// `count`: how many nodes there should be.
     init(at registry: RegistryConnection, count: Int?) throws(CommandFailure) {
-        guard let all = try ClusterNode.all(at: registry) else {
-            throw .nothing("no nodes are known")
-        }
-        nodes = all
-        for (index, reply) in Self.ask(all).enumerated() { take(reply, of: index) }
-        if let count, nodes.count < count {
-            let text = "\(nodes.count) of \(count) nodes are registered: start the others"
+        nodes = try ClusterNode.allInAnyEnv(at: registry)
+        registeredCount = nodes.count
+        if nodes.isEmpty { throw .nothing("no nodes are known") }
+        for (index, reply) in Self.ask(nodes, at: registry).enumerated() { take(reply, of: index) }
+        if let count, registeredCount < count {
+            let text = "\(registeredCount) of \(count) nodes are registered: start the others"
             problems.append(ClusterProblem("nodes_missing", "registry", text))
         }
         problems = ClusterProblem.merged(problems)
@@ -42,59 +39,76 @@ struct ClusterStatus {
         case .failure(let failure):
             let text = "\(node.title) does not answer this command: \(failure)"
             problems.append(ClusterProblem("no_response", node.title, text))
-        case .success(let report):
-            if let other = report.data["nodes"].items.first?["name"].textIfAny, other != node.name {
+        case .success(let (status, known)):
+            if let other = status.nodes.first?.name, other != node.name {
                 let text =
                     "\(other) responds at the address of \(node.name): name the nodes themselves "
                     + "in --server, and no proxy"
                 return problems.append(ClusterProblem("no_response", node.title, text))
             }
             nodes[index].responds = true
-            problems += report.data["problems"].items.map {
-                ClusterProblem($0, reportedBy: node.name)
-            }
-            unlistedCount = max(unlistedCount, report.data["more_problems"].integer)
-            noteLags(in: report.data["nodes"].items)
-            guard let known = report.registeredCount, known != nodes.count else { return }
-            let text = "\(node.title) knows \(known) nodes instead of \(nodes.count): wait for it"
+            problems += status.problems.map { ClusterProblem($0, reportedBy: node.name) }
+            omittedCount = max(omittedCount, status.moreProblems)
+            if status.moreBlocking ?? status.moreProblems > 0 { mayOmitObstacle = true }
+            for peer in status.nodes.dropFirst() { take(peer) }
+            guard let known, known != registeredCount else { return }
+            let text =
+                "\(node.title) knows \(known) nodes instead of \(registeredCount): wait for it"
             problems.append(ClusterProblem("members_differ", node.title, text))
         }
     }
 
-    private mutating func noteLags(in peers: [JSONTree]) {
-        for peer in peers {
-            guard let index = nodes.firstIndex(where: { $0.advertised == peer["address"].text })
-            else { continue }
-            nodes[index].lagMilliseconds = max(
-                nodes[index].lagMilliseconds, peer["lag_milliseconds"].integer)
+    private mutating func take(_ peer: API.Member) {
+        if let index = nodes.firstIndex(where: { $0.advertised == peer.address }) {
+            let lag = max(nodes[index].lagMilliseconds, peer.lagMilliseconds ?? 0)
+            return nodes[index].lagMilliseconds = lag
         }
+        // The seed of a bilibili zone may be a load balancer.
+        if peer.isBilibili, peer.isReachable { return }
+        let node = ClusterNode(
+            name: peer.name ?? "", zone: peer.zone, version: peer.version, advertised: peer.address)
+        nodes.append(node)
+        guard peer.isReachable else { return }
+        let text =
+            "\(node.title) was not asked, because it is not registered: wait for it, or give each "
+            + "node its own env.host"
+        problems.append(ClusterProblem("no_response", node.title, text))
     }
 
-    private static func ask(_ nodes: [ClusterNode]) -> [Reply] {
+    private static func ask(_ nodes: [ClusterNode], at registry: RegistryConnection) -> [Reply] {
         let replies = Mutex([Reply](repeating: .failure(.unreachable("")), count: nodes.count))
+        let waiting = Mutex(Array(nodes.indices))
         let group = DispatchGroup()
-        for (index, node) in nodes.enumerated() {
+        for _ in nodes.prefix(nodesAtOnce) {
             DispatchQueue(label: "discovery.status").async(group: group) {
-                let reply = Reply { () throws(CommandFailure) in try ask(node, among: nodes) }
-                replies.withLock { $0[index] = reply }
+                while let index = waiting.withLock({ $0.popLast() }) {
+                    let reply = Reply { () throws(CommandFailure) in
+                        try ask(nodes[index], among: nodes, at: registry)
+                    }
+                    replies.withLock { $0[index] = reply }
+                }
             }
         }
         group.wait()
         return replies.withLock { $0 }
     }
 
-    private static func ask(_ node: ClusterNode, among all: [ClusterNode]) throws(CommandFailure)
-        -> Report
+    private static func ask(
+        _ node: ClusterNode, among all: [ClusterNode], at any: RegistryConnection
+    )
+        throws(CommandFailure) -> (status: API.Status, registeredCount: Int?)
     {
-        let registry = try RegistryConnection([node.address])
-        let count = try ClusterNode.all(at: registry, seconds: seconds)?.count
-        do throws(CommandFailure) {
-            let answer = try registry.get(path: NodeStatus.path, [], seconds: seconds)
-            return Report(data: try answer.checked("").data, registeredCount: count)
-        } catch .refused(404, _) {
-            let problems = try EarlierNode(node, at: registry).problems(among: all)
-            return Report(
-                data: .record(["problems": .list(problems.map(\.tree))]), registeredCount: count)
+        guard let address = node.address else {
+            throw .unreachable("it has no address with the scheme of --server, so it was not asked")
         }
+        let registry = try any.at(address)
+        let count = try ClusterNode.all(at: registry, seconds: seconds)?.count
+        if let answer = try registry.askIfServed(.status, seconds: seconds) {
+            return (try answer.data(), count)
+        }
+        var status = API.Status()
+        status.problems = try EarlierNode(node: node, registry: registry).problems(among: all)
+            .map(API.Problem.init)
+        return (status, count)
     }
 }

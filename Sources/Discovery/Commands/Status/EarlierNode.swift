@@ -4,12 +4,8 @@ internal import DiscoveryWire
 /// A bilibili node, or a node before release 1.4. It has no list of problems, so those that forbid
 /// a restart are read off its other routes.
 struct EarlierNode {
-    private let node: ClusterNode
-    private let registry: RegistryConnection
-
-    init(_ node: ClusterNode, at registry: RegistryConnection) {
-        (self.node, self.registry) = (node, registry)
-    }
+    let node: ClusterNode
+    let registry: RegistryConnection
 
     func problems(among all: [ClusterNode]) throws(CommandFailure) -> [Problem] {
         var problems: [Problem] = []
@@ -21,21 +17,26 @@ struct EarlierNode {
             add(.notReady, node.title, "refuses reads with \(answer.code): \(answer.message)")
         }
         // Release 1.0 and bilibili nodes list only their own zone.
-        let entries = try registry.get(.nodes, [("all_zones", "true")], seconds: 3)
-            .checked("no nodes").data.items
-        if entries.first?["store_failing"] == .boolean(true) {
+        let entries = try registry.ask(.nodes, [("all_zones", "true")], seconds: 3).data(
+            [API.Node].self)
+        if entries.first?.isStoreFailing == true {
             add(.storeFailing, node.title, "cannot write its store: its log says why")
         }
-        for entry in entries where entry["status"].integer != 0 {
-            let address = entry["addr"].text
-            let other = all.first { $0.advertised == address }?.title ?? address
-            if entry["refusing"] == .boolean(true) {
+        for entry in entries where entry.status != 0 {
+            let other = all.first { $0.advertised == entry.address }?.title ?? entry.address
+            if entry.isRefusing {
                 add(.peerRefusing, other, "refuses every message")
-            } else if entry["zone"].text == node.zone {
+            } else if entry.zone == node.zone, node.isBilibili {
+                // Such a node lists every peer as lost from each change of its members on.
+                let text =
+                    "\(node.title) has not replicated a heartbeat to \(other) yet: wait for 30 s, "
+                    + "and then check their network"
+                problems.append(Problem(.peerBehind, other, .warning, blocksRestart: true, text))
+            } else if entry.zone == node.zone {
                 add(.peerUnreachable, other, "is unreachable")
             }
         }
-        let known = entries.count { $0["zone"].text == node.zone }
+        let known = entries.count { $0.zone == node.zone }
         let near = all.count { $0.zone == node.zone }
         if known < near {
             add(.notReady, node.title, "knows \(known) of \(near) nodes in its zone")
@@ -45,15 +46,15 @@ struct EarlierNode {
 
     /// Asks for an app that does not exist. Nil if the node serves reads.
     private static func refusalOfReads(at node: RegistryConnection) throws(CommandFailure)
-        -> RegistryConnection.Answer?
+        -> Answer?
     {
         let (env, app) = (("env", "any"), ("appid", "no.such.app"))
-        let fetched = try node.get(.fetch, [env, app, ("status", "1")], seconds: 3)
+        let fetched = try node.ask(.fetch, [env, app, ("status", "1")], seconds: 3)
         guard fetched.code == -403 else { return fetched.code == -404 ? nil : fetched }
         // The ACL has responded before startup protection could. Beside an open app, a hidden one
         // passes the ACL in a poll, and meets the protection.
         let apps = [("appid", "infra.discovery"), app].flatMap { [$0, ("latest_timestamp", "0")] }
-        let polled = try node.poll(seconds: 3, hold: 1_000) { _ in
+        let polled = try node.ask(.polls, seconds: 3, hold: 1_000) { _ in
             [env, ("hostname", "upgrade-check")] + apps
         }
         return [0, -304, -404].contains(polled.code) ? nil : polled

@@ -33,7 +33,7 @@ struct StatusCommand: ClientCommand {
                 .record([
                     "nodes": .list(status.nodes.map(\.tree)),
                     "problems": .list(status.problems.map(\.tree)),
-                    "more_problems": .integer(status.unlistedCount),
+                    "more_problems": .count(status.omittedCount),
                 ]))
         } else {
             try show(status)
@@ -45,13 +45,13 @@ struct StatusCommand: ClientCommand {
         var table = TextTable("NODE", "ADDRESS", "ZONE", "VERSION", "RESPONDS", "LAG")
         for node in status.nodes {
             table.add(
-                node.name, "\(node.address)", node.zone, node.version.isEmpty ? "-" : node.version,
+                node.name.orDash, node.shownAddress, node.zone, node.version.orDash,
                 node.responds ? "yes" : "no", node.responds ? "\(node.lagMilliseconds) ms" : "-")
         }
-        var lines = status.problems.map { "\($0.severity): \($0.line(among: status.nodes.count))" }
-        if status.unlistedCount > 0 { lines.append("and at least \(status.unlistedCount) more") }
-        for line in table.lines + [""] + (lines.isEmpty ? ["no problems"] : lines) {
-            try CommandOutput.write(line: Message.shown(line))
+        var lines = status.problems.map {
+            "\($0.body.severity): \($0.line(among: status.registeredCount))"
         }
+        if status.omittedCount > 0 { lines.append("and at least \(status.omittedCount) more") }
+        try CommandOutput.show(table.lines + [""] + (lines.isEmpty ? ["no problems"] : lines))
     }
 }

@@ -31,8 +31,12 @@ struct UpgradeCheckCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let status = try ClusterStatus(at: try nodes.connect(), count: count)
-        var obstacles = status.problems.filter(\.blocksRestart)
-        if status.nodes.count < 2 {
+        var obstacles = status.problems.filter(\.body.blocksRestart)
+        if status.mayOmitObstacle, obstacles.isEmpty {
+            let text = "a node lists only some of its problems: mend those in discovery status"
+            obstacles.append(ClusterProblem("problems_omitted", "registry", text))
+        }
+        if status.registeredCount < 2 {
             obstacles.append(
                 ClusterProblem(
                     "single_node", "registry",
@@ -46,11 +50,11 @@ struct UpgradeCheckCommand: ClientCommand {
                 ]))
         }
         if !obstacles.isEmpty {
-            let lines = ["wait:"] + obstacles.map { $0.line(among: status.nodes.count) }
+            let lines = ["wait:"] + obstacles.map { $0.line(among: status.registeredCount) }
             throw .nothing(format.json ? "" : lines.joined(separator: "\n"))
         }
         if format.json { return }
         try CommandOutput.write(
-            line: "all \(status.nodes.count) nodes are healthy: the next one may be restarted")
+            line: "all \(status.registeredCount) nodes are healthy: the next one may be restarted")
     }
 }

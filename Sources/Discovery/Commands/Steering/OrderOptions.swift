@@ -1,5 +1,4 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// What all commands have that give or end a traffic order.
@@ -34,24 +33,25 @@ struct OrderOptions: ParsableArguments {
         _ route: Route, _ fields: [(String, String?)], to registry: RegistryConnection,
         nothing: String = ""
     ) throws(CommandFailure) {
-        let all = fields + [("reason", reason), ("dry_run", "\(dryRun)")]
-        let named = Dictionary(fields) { $1 }
-        if let app = named["appid"] ?? nil, let env = named["env"] ?? nil {
-            AppSpelling.warn(about: app, env: env, at: registry)
-        }
-        let answer = try OrderReport.explainingOldNodes(of: route) { () throws(CommandFailure) in
-            try registry.post(route, all.compactMap { name, value in value.map { (name, $0) } })
-        }
-        if answer.code == -400 {
-            throw .refused(
-                code: -400, message: answer.message.replacing("force=true", with: "--force"))
-        }
-        let data = try answer.checked(nothing).data
-        if format.json { return try format.show(data) }
-        for line in OrderReport(data).lines { try CommandOutput.write(line: Message.shown(line)) }
-        if !dryRun { try DrainCommand.show(data) }
-        for line in WeightAdvice(for: data["order"], at: registry)?.lines ?? [] {
-            try CommandOutput.write(line: Message.shown(line))
-        }
+        let all = (fields + [("reason", reason), ("dry_run", "\(dryRun)")])
+            .compactMap { name, value in value.map { (name, $0) } }
+        let answer = try registry.ask(route, all).checked(nothing)
+        if format.json { return try format.show(answer.rawData) }
+        let report = try answer.data(API.RuleReport.self)
+        try CommandOutput.show(
+            report.lines + (dryRun ? [] : report.delivery.lines(isStored: report.isStored)))
+        try CommandOutput.show(ConsumerAdvice.lines(for: report, at: registry))
+    }
+}
+
+extension EnvOptions {
+    /// The parameters that name the subject of a rule: one app, or without `appID` the whole env.
+    func ruleFields(_ appID: String?, at registry: RegistryConnection) throws(CommandFailure)
+        -> [(String, String?)]
+    {
+        guard let appID else { return [("env", try value(at: registry)), ("all_apps", "true")] }
+        let app = try app(appID, at: registry)
+        app.warnOfCase(at: registry)
+        return [("env", app.env), ("appid", app.appid)]
     }
 }

@@ -18,23 +18,25 @@ struct RuleListOptions: ParsableArguments {
     @OptionGroup var format: OutputOptions
 
     func read(at registry: RegistryConnection) throws(CommandFailure) -> RuleList {
-        var (env, fields) = (env, [(String, String)]())
-        if let appID {
-            let own = try EnvOptions.value(env, at: registry)
-            (env, fields) = (own, [("env", own), ("appid", appID)])
-            AppSpelling.warn(about: appID, env: own, at: registry)
+        let app = try appID.map { name throws(CommandFailure) in
+            try API.AppName(name, env: env, at: registry)
         }
-        let answer = try OrderReport.explainingOldNodes(of: .orders) { () throws(CommandFailure) in
-            try registry.get(.orders, fields)
-        }
-        return RuleList(try answer.checked("").data, env: env)
+        app?.warnOfCase(at: registry)
+        return RuleList(
+            try registry.ask(.orders, app?.fields ?? []).data(), env: app?.env ?? env,
+            appID: app?.appid)
     }
 
-    func show(_ kinds: [OperatorRule.Subject.Kind]) throws(CommandFailure) {
+    /// Returns how many rules it has shown. `kinds`: nil for all.
+    func show(_ kinds: [OperatorRule.Subject.Kind]?) throws(CommandFailure) -> Int {
         var list = try read(at: try nodes.connect())
-        list.orders.removeAll { !kinds.map(\.rawValue).contains($0["kind"].text) }
-        if format.json { return try format.show(list.tree) }
-        try list.show(list.orders.map(RuleList.row(ofOrder:)))
+        list.body.rules.removeAll { kinds?.map(\.rawValue).contains($0.kind) == false }
+        try format.json ? format.show(list.body.tree.sorted) : list.show(list.body.rules.map(\.row))
+        return list.body.rules.count
+    }
+
+    func list(_ kinds: [OperatorRule.Subject.Kind], _ noun: String) throws(CommandFailure) {
+        if try show(kinds) == 0, !format.json { CommandOutput.note("no \(noun) is in force") }
     }
 }
 
@@ -42,34 +44,45 @@ struct RuleListOptions: ParsableArguments {
 struct RuleList {
     /// Nil: all.
     let env: String?
-    var orders: [JSONTree]
-    let files: [JSONTree]
-    private let data: JSONTree
+    let appID: String?
+    var body: API.Rules
 
     /// An evacuation has no env, and concerns all.
-    init(_ data: JSONTree, env: String?) {
-        func fits(_ rule: JSONTree) -> Bool {
-            env == nil || [nil, env].contains(rule["env"].textIfAny)
+    init(_ all: API.Rules, env: String?, appID: String?) {
+        (body, self.env, self.appID) = (all, env, appID)
+        guard let env else { return }
+        body.rules.removeAll { $0.env ?? env != env }
+        body.files.removeAll { $0.app.env != env }
+        body.maintenances.removeAll { $0.env != env }
+        // Each warning names its app as ENV/APP, before the first colon.
+        body.warnings.removeAll {
+            $0.firstRange(of: " of \(env)/")?.lowerBound != $0.firstRange(of: " of ")?.lowerBound
         }
-        (self.data, self.env) = (data, env)
-        (orders, files) = (data["orders"].items.filter(fits), data["files"].items.filter(fits))
-    }
-
-    var tree: JSONTree { data.adding(["orders": .list(orders), "files": .list(files)]) }
-
-    static func row(ofOrder order: JSONTree) -> [String] {
-        let text = OrderText(order: order)
-        return [text.name, text.content, text.end, order["author"].text, order["reason"].text]
     }
 
     func show(_ rows: [[String]]) throws(CommandFailure) {
         var table = TextTable("RULE", "EFFECT", "UNTIL", "BY", "REASON")
         for row in rows { table.add(row) }
-        if !rows.isEmpty { try table.show() }
-        let zones = data["spilling"].items.map(\.text).joined(separator: ", ")
+        let zones = body.spilling.joined(separator: ", ")
         let spilling = zones.isEmpty ? [] : ["requests spill over from \(zones)"]
-        for line in spilling + OrderText.warnings(in: data) {
-            try CommandOutput.write(line: Message.shown(line))
+        try CommandOutput.show(
+            (rows.isEmpty ? [] : table.lines) + spilling + body.warnings.map { "warning: \($0)" })
+    }
+
+    /// The rules that concern an app, and of a schedule those for one caller. None at a node that
+    /// knows no rules.
+    static func sentences(
+        of app: API.AppName, caller: String? = nil, at registry: RegistryConnection
+    )
+        throws(CommandFailure) -> [String]
+    {
+        guard let answer = try registry.askIfServed(.orders, app.fields), answer.code == 0 else {
+            return []
         }
+        let body = try answer.data(API.Rules.self)
+        return body.rules.filter { caller == nil || [nil, caller].contains($0.callers) }.map(
+            \.sentence)
+            + body.spilling.map { "\($0) is below the threshold, and spills over" }
+            + body.warnings.map { "warning: \($0)" }
     }
 }

@@ -9,7 +9,8 @@ struct RulesCommand: ClientCommand {
         abstract: "Show all drains and traffic rules, also those of scheduler files.",
         discussion: """
             Use this command to see why requests go where they go. A warning names each rule that \
-            does not do what it says. The scheduler files are those of the node that responds.
+            does not do what it says. The scheduler files are those of the node that responds. \
+            Machines in Consul's maintenance are listed too.
 
             EXAMPLE
               $ discovery rules
@@ -23,41 +24,48 @@ struct RulesCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let registry = try options.nodes.connect()
         let list = try options.read(at: registry)
-        let drains = try drains(in: list.env, at: registry)
+        let drains = try drains(of: list, at: registry)
         if options.format.json {
-            return try options.format.show(list.tree.adding(["drains": .list(drains)]))
+            return try options.format.show(list.body.tree.adding(["drains": drains.tree]).sorted)
         }
-        let replaced = Set(list.orders.map { $0["name"].text })
-        let files = list.files.map { file in
-            let text = OrderText(order: file)
-            let note = replaced.contains(text.name) ? "not in effect: a rule replaces it" : ""
-            return [text.name, text.content, "no end", "a scheduler file", note]
+        let replaced = Set(list.body.rules.map(\.name))
+        let files = list.body.files.map { file in
+            let note = replaced.contains(file.name) ? "not in effect: a rule replaces it" : ""
+            return [file.name, file.shares.text, "no end", "a scheduler file", note]
         }
-        let rows = drains.map(Self.row) + list.orders.map(RuleList.row(ofOrder:)) + files
+        let rows =
+            drains.map(Self.row(of:)) + list.body.maintenances.map(Self.row(of:))
+            + list.body.rules.map(\.row) + files
         try list.show(rows)
-        if rows.isEmpty { StandardStream.error.write(line: "no drain or traffic rule is in force") }
+        if rows.isEmpty { CommandOutput.note("no drain or traffic rule is in force") }
     }
 
-    private func drains(in env: String?, at registry: RegistryConnection) throws(CommandFailure)
-        -> [JSONTree]
+    private func drains(of list: RuleList, at registry: RegistryConnection) throws(CommandFailure)
+        -> [API.Drain]
     {
-        let answer = try registry.get(.drains, [])
+        let answer = try registry.ask(.drains)
         if answer.code == -403 {
-            StandardStream.error.write(
-                line: "drains are left out, because listing them needs the right to read all apps")
+            CommandOutput.note(
+                "drains are left out, because listing them needs the right to read all apps")
             return []
         }
-        return try answer.checked("").data.items.filter { drain in
-            drain["env"].text == env ?? drain["env"].text
-                && drain["appid"].text == options.appID ?? drain["appid"].text
+        return try answer.data([API.Drain].self).filter {
+            $0.key.env == list.env ?? $0.key.env && $0.key.appid == list.appID ?? $0.key.appid
         }
     }
 
-    private static func row(of drain: JSONTree) -> [String] {
-        let (app, zone) = ("\(drain["env"].text)/\(drain["appid"].text)", drain["zone"].text)
+    private static func row(of drain: API.Drain) -> [String] {
+        let key = drain.key
         return [
-            "drain of \(app) \(drain["hostname"].text) in \(zone)", "1 instance out",
-            OrderText(order: drain).end, drain["author"].text, drain["reason"].text,
+            "drain of \(key.env)/\(key.appid) \(key.hostname) in \(key.zone)", "1 instance out",
+            LocalTime.text(drain.end), drain.author, drain.reason,
+        ]
+    }
+
+    private static func row(of entry: API.Maintenance) -> [String] {
+        [
+            "maintenance of \(entry.machine) in \(entry.zone)",
+            "\(many(entry.excluded, "instance")) out", "no end", "Consul's API", entry.reason,
         ]
     }
 }

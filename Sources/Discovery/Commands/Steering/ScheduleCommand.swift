@@ -40,10 +40,7 @@ struct ScheduleCommand: ParsableCommand {
         }
 
         func fields(at registry: RegistryConnection) throws(CommandFailure) -> [(String, String?)] {
-            [
-                ("env", try env.value(at: registry)), ("appid", appID), ("all_apps", "\(allApps)"),
-                ("callers", from),
-            ]
+            try env.ruleFields(appID, at: registry) + [("callers", from)]
         }
     }
 
@@ -167,13 +164,7 @@ struct ScheduleCommand: ParsableCommand {
         @OptionGroup var options: RuleListOptions
 
         func carryOut() throws(CommandFailure) {
-            let list = try options.read(at: try options.nodes.connect())
-            if options.format.json {
-                try options.format.show(list.tree)
-            } else {
-                try list.show(list.orders.map(RuleList.row(ofOrder:)))
-            }
-            if list.orders.isEmpty { throw .nothing("no traffic rule is in force") }
+            if try options.show(nil) == 0 { throw .nothing("no traffic rule is in force") }
         }
     }
 }

@@ -55,10 +55,10 @@ struct SplitCommand: ParsableCommand {
         func send(_ route: Route) throws(CommandFailure) {
             let registry = try order.nodes.connect()
             let fields: [(String, String?)] = [
-                ("env", try env.value(at: registry)), ("appid", app.appID), ("by", by),
-                ("shares", to.joined(separator: ",")), ("force", "\(force)"),
+                ("by", by), ("shares", to.joined(separator: ",")), ("force", "\(force)"),
             ]
-            try order.send(route, fields, to: registry)
+            try order.send(
+                route, try env.ruleFields(app.appID, at: registry) + fields, to: registry)
         }
     }
 
@@ -132,9 +132,7 @@ struct SplitCommand: ParsableCommand {
 
         func carryOut() throws(CommandFailure) {
             let registry = try order.nodes.connect()
-            let fields: [(String, String?)] = [
-                ("env", try env.value(at: registry)), ("appid", app.appID), ("revoke", "true"),
-            ]
+            let fields = try env.ruleFields(app.appID, at: registry) + [("revoke", "true")]
             try order.end(.split, fields, at: registry, removal, nothing: "the app has no split")
         }
     }
@@ -151,6 +149,6 @@ struct SplitCommand: ParsableCommand {
 
         @OptionGroup var options: RuleListOptions
 
-        func carryOut() throws(CommandFailure) { try options.show([.split]) }
+        func carryOut() throws(CommandFailure) { try options.list([.split], "split") }
     }
 }

@@ -35,10 +35,6 @@ struct WarmUpCommand: ParsableCommand {
             }
             try NameArgument.check([("the appid", appID), ("--env", env.env)])
         }
-
-        func fields(at registry: RegistryConnection) throws(CommandFailure) -> [(String, String?)] {
-            [("env", try env.value(at: registry)), ("appid", appID), ("all_apps", "\(allApps)")]
-        }
     }
 
     struct Set: ClientCommand {
@@ -79,7 +75,8 @@ struct WarmUpCommand: ParsableCommand {
         func carryOut() throws(CommandFailure) {
             let registry = try order.nodes.connect()
             let fields: [(String, String?)] = [("seconds", over.seconds), ("force", "\(force)")]
-            try order.send(.warmUp, try scope.fields(at: registry) + fields, to: registry)
+            try order.send(
+                .warmUp, try scope.env.ruleFields(scope.appID, at: registry) + fields, to: registry)
         }
     }
 
@@ -105,7 +102,8 @@ struct WarmUpCommand: ParsableCommand {
         func carryOut() throws(CommandFailure) {
             let registry = try order.nodes.connect()
             try order.end(
-                .warmUp, try scope.fields(at: registry) + [("revoke", "true")], at: registry,
+                .warmUp, try scope.env.ruleFields(scope.appID, at: registry) + [("revoke", "true")],
+                at: registry,
                 removal, nothing: "no such warm-up is in force")
         }
     }
@@ -122,6 +120,8 @@ struct WarmUpCommand: ParsableCommand {
 
         @OptionGroup var options: RuleListOptions
 
-        func carryOut() throws(CommandFailure) { try options.show([.warmUp, .envWarmUp]) }
+        func carryOut() throws(CommandFailure) {
+            try options.list([.warmUp, .envWarmUp], "warm-up")
+        }
     }
 }

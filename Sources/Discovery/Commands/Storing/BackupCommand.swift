@@ -16,8 +16,8 @@ struct BackupCommand: ClientCommand {
             of a node.
 
             A node may lack records if it started empty less than a lease ago, or cannot read its \
-            store. The command copies such a node only if no other node responds, and then never \
-            replaces an existing file.
+            store, or has lost it. The command copies such a node only if no other node responds, \
+            and then never replaces an existing file.
 
             EXAMPLE
               $ discovery backup registry-backup.db
@@ -47,23 +47,24 @@ struct BackupCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        let caller = try RegistryConnection(try NodeOptions.adminAddresses(admin))
+        let caller = try RegistryConnection(
+            try NodeOptions.adminAddresses(admin), until: try .usual(seconds: nil))
         let (stored, address) = try snapshot(from: caller)
         let node = SavedNode(admin: address, caller)
-        if let warning = node.warning { StandardStream.error.write(line: Message.shown(warning)) }
+        if let warning = node.warning { CommandOutput.note(warning) }
         let kept: String?
         do { kept = try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
         if let kept {
             StandardStream.error.write(
                 line:
-                    "warning: the node lacks drains or traffic rules of the earlier backup, "
-                    + "which is kept as \(kept)"
+                    "warning: the node lacks permanent instances, drains or traffic rules of the "
+                    + "earlier backup, which is kept as \(kept)"
             )
         }
         if format.json {
             return try format.show(stored.counts.adding(["file": .text(file), "node": node.tree]))
         }
-        StandardStream.error.write(line: Message.shown("saved from \(node.title)"))
+        CommandOutput.note("saved from \(node.title)")
         try CommandOutput.write(line: "\(file): \(stored.summary)")
     }
 
@@ -81,7 +82,7 @@ struct BackupCommand: ClientCommand {
                 partial = (stored, address)
                 failures.append(
                     "\(address): the node may lack records: it has just started, "
-                        + "or has not read its store")
+                        + "or has not read its store, or has lost it")
             } catch let error as Rejection {
                 failures.append("\(address): \(error.message); use the program of this node")
             } catch {
@@ -116,6 +117,6 @@ extension Transaction {
 
     var summary: String {
         tally.filter { $0.count > 0 || $0.kind != "traffic rule" }
-            .map { OrderText.many(Int64($0), $1) }.joined(separator: ", ")
+            .map { many($0, $1) }.joined(separator: ", ")
     }
 }

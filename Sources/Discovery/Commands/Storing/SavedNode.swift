@@ -5,30 +5,27 @@ internal import DiscoveryWire
 /// `DISCOVERY_NODES`, so an operator may well believe that `backup` does too.
 struct SavedNode {
     private let admin: Endpoint
-    /// Null for a node before release 1.4.
-    private var own = JSONTree.null
+    /// Nil for a node before release 1.4.
+    private var own: API.Member?
 
     init(admin: Endpoint, _ caller: RegistryConnection) {
         self.admin = admin
         do {
             let page = try caller.page("/ui/status", at: admin)
-            let status = try JSONTree.read(page.utf8.span, "the answer")
-            own = status["data"]["nodes"].items.first ?? .null
+            own = API.Status(try JSONTree.read(page.utf8.span, "the answer")["data"])?.nodes.first
         } catch {
             // The backup is good without the name.
         }
     }
 
     var title: String {
-        own == .null
-            ? "the node at \(admin)"
-            : "\(own["name"].text) (\(own["address"].text)) in zone \(own["zone"].text)"
+        own.map { "\($0.name ?? "") (\($0.address)) in zone \($0.zone)" } ?? "the node at \(admin)"
     }
 
     var tree: JSONTree {
         .record([
-            "admin": .text("\(admin)"), "name": own["name"], "address": own["address"],
-            "zone": own["zone"],
+            "admin": .text("\(admin)"), "name": own?.name.tree ?? .null,
+            "address": own?.address.tree ?? .null, "zone": own?.zone.tree ?? .null,
         ])
     }
 
@@ -45,11 +42,11 @@ struct SavedNode {
     private func isAmong(_ text: String) -> Bool {
         do throws(CommandFailure) {
             let nodes = try NodeOptions.addresses(text, of: "")
-            if own == .null { return nodes.contains { $0.host == admin.host } }
-            if nodes.contains(where: { "\($0)" == own["address"].text }) { return true }
+            guard let own else { return nodes.contains { $0.host == admin.host } }
+            if nodes.contains(where: { "\($0)" == own.address }) { return true }
             // The variable may have names, ports for TLS, or a load balancer.
             let all = try ClusterNode.all(at: try RegistryConnection(nodes), seconds: 3) ?? []
-            return all.contains { [$0.name, $0.zone] == [own["name"].text, own["zone"].text] }
+            return all.contains { $0.name == own.name && $0.zone == own.zone }
         } catch {
             return false
         }

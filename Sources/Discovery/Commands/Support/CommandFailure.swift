@@ -8,7 +8,7 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
     case nothing(String)
     /// The registry refused the request.
     case refused(code: Int, message: String)
-    /// No node answers.
+    /// The command could not tell: no node responds, or one that it needs does not.
     case unreachable(String)
     /// A problem on this side: a file, a setting, or the command itself.
     case broken(String)
@@ -41,19 +41,15 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
         return hasWorked ? code == -400 : Failover<Endpoint>.isFinal(code: code)
     }
 
-    /// Writes to stderr. Nodes and providers choose parts of the text, so characters that could
-    /// control the terminal are replaced.
     func tell() {
-        for line in description.split(separator: "\n") {
-            StandardStream.error.write(line: Message.shown(String(line)))
-        }
+        for line in description.split(separator: "\n") { CommandOutput.note(String(line)) }
     }
 
     /// The last part of the help text of all commands that have these exit codes.
     static let exitCodes = """
         EXIT CODES
           0 done   1 no such app or instance   2 refused by the registry
-          3 no node responds   4 a file or setting is wrong   64 wrong usage
+          3 a node does not respond   4 a file or setting is wrong   64 wrong usage
         """
 }
 

@@ -1,83 +1,75 @@
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Finds the hostname that an operator means: a service of Consul's has `ID@ADDRESS`, and is known
 /// to its team by the ID.
 struct InstanceNames {
-    private let given: String
-    private let known: Set<String>
-    /// Whether the name was found without the help of the history.
-    private(set) var isListed = true
+    private typealias Place = (zone: String, hostname: String)
 
-    init(_ given: String, among known: some Sequence<String>) {
-        (self.given, self.known) = (given, Set(known))
+    private let given: String
+    private var registered: [Place] = []
+    private var remembered: [Place] = []
+    /// Nil: any zone.
+    var zone: String?
+
+    /// If no registered instance fits, those that the nodes remember count too. A caller that may
+    /// not read the app gets no help.
+    init(_ given: String, of app: API.AppName, zone: String? = nil, at registry: RegistryConnection)
+        throws(CommandFailure)
+    {
+        (self.given, self.zone) = (given, zone)
+        do throws(CommandFailure) {
+            registered = try HeldInstances.of(app, at: registry).map {
+                ($0.key.zone, $0.key.hostname)
+            }
+            if isRegistered { return }
+            if registered.isEmpty { app.suggestOthers(at: registry) }
+            // The latest events of a busy app may not reach back to the instance's.
+            for fields in [app.fields, app.fields + [("hostname", given)]] {
+                let story = try registry.askIfServed(.why, fields)?.data(API.Story.self)
+                remembered += story?.events.map { ($0.zone, $0.hostname) } ?? []
+            }
+        } catch .refused {}
     }
 
-    /// If no listed instance fits, those that the nodes remember count too, as hidden ones must. A
-    /// caller that may not read the app gets no help.
-    init(
-        _ given: String, of app: String, env: String, zone: String? = nil,
-        at registry: RegistryConnection
-    ) throws(CommandFailure) {
-        let fields = [("env", env), ("appid", app)]
-        let listed = try registry.get(.fetch, fields + [("status", "3"), ("zone", zone ?? "")])
-        let names = listed.data.instancesByZone.flatMap(\.value.items).map { $0["hostname"].text }
-        self.init(given, among: names)
-        guard matches.isEmpty else { return }
-        if names.isEmpty { AppSpelling.warn(about: app, env: env, at: registry) }
-        isListed = false
-        let events: [JSONTree]
-        do throws(CommandFailure) {
-            // The latest events of a busy app may not reach back to the instance's.
-            events =
-                try registry.get(.why, fields).data["events"].items
-                + (try registry.get(.why, fields + [("hostname", given)]).data["events"].items)
-        } catch {
-            // A Go node has no such route.
-            guard case .refused = error else { throw error }
-            return
-        }
-        let inZone = events.filter { $0["zone"].text == zone ?? $0["zone"].text }
-        self = InstanceNames(given, among: names + inZone.map { $0["hostname"].text })
-        isListed = false
+    private func names(among places: [Place], in zone: String?) -> Set<String> {
+        Set(places.filter { $0.zone == zone ?? $0.zone }.map(\.hostname))
+    }
+
+    private func matches(among places: [Place], in zone: String?) -> [String] {
+        let known = names(among: places, in: zone)
+        return known.contains(given) ? [given] : known.filter { Self.id(of: $0) == given }.sorted()
     }
 
     private var matches: [String] {
-        known.contains(given) ? [given] : known.filter { Self.id(of: $0) == given }.sorted()
+        matches(among: registered + (isRegistered ? [] : remembered), in: zone)
     }
 
+    var isRegistered: Bool { !matches(among: registered, in: zone).isEmpty }
     var isKnown: Bool { !matches.isEmpty }
 
-    /// The zones in which a listed instance has the name.
-    static func zones(
-        of given: String, in app: String, env: String, at registry: RegistryConnection
-    ) throws(CommandFailure) -> [String] {
-        let listed = try registry.get(.fetch, [("env", env), ("appid", app), ("status", "3")])
-        return listed.data.instancesByZone.filter { zone in
-            InstanceNames(given, among: zone.value.items.map { $0["hostname"].text }).isKnown
-        }.map(\.name)
+    /// The zones in which a registered instance has the name.
+    var zones: [String] {
+        let fitting = registered.filter { [$0.hostname, Self.id(of: $0.hostname)].contains(given) }
+        return Set(fitting.map(\.zone)).sorted()
     }
 
-    /// What was given, if nothing fits.
+    /// The name as it was given, if no instance fits.
     var hostname: String {
         get throws(CommandFailure) {
             let matches = matches
             guard matches.count > 1 else { return matches.first ?? given }
             let shown = matches.prefix(10).joined(separator: ", ")
             throw .broken(
-                Message.shown(
-                    "\(matches.count) instances have the ID \(given), so give one of them: \(shown)"
-                ))
+                "\(matches.count) instances have the ID \(given), so give one of them: \(shown)")
         }
     }
 
     /// The end of a message that says that there is no such instance.
     var hint: String {
-        let candidates = Array(known.union(known.compactMap(Self.id)))
-        guard matches.isEmpty, let near = Spelling.nearest(to: given, among: candidates) else {
-            return ""
-        }
-        return "; did you mean \(Message.shown(near))?"
+        if isKnown { return "" }
+        let known = names(among: registered + remembered, in: zone)
+        let near = Spelling.nearest(to: given, among: Array(known.union(known.compactMap(Self.id))))
+        return near.map { "; did you mean \($0)?" } ?? ""
     }
 
     private static func id(of hostname: String) -> String? {

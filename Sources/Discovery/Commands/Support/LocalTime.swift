@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 import Glibc
 
 /// Times as people read them, in the time zone of this machine.
@@ -11,6 +12,8 @@ enum LocalTime {
         let (year, month, day) = unsafe (moment.tm_year + 1900, moment.tm_mon + 1, moment.tm_mday)
         return "\(year)-\(two(month, day, between: "-")) \(clock)"
     }
+
+    static func text(_ time: WallTime) -> String { text(Int(time.nanoseconds / 1_000_000_000)) }
 
     /// Reads `2027-01-31`, `14:30`, `2027-01-31 14:30:05` and the forms of RFC 3339, as seconds
     /// since 1970. A time without a date is of today.

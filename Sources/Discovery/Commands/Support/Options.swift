@@ -15,8 +15,15 @@ struct NodeOptions: ParsableArguments {
             """, valueName: "host:port"))
     var server: String?
 
-    func connect() throws(CommandFailure) -> RegistryConnection {
-        try RegistryConnection(try addresses)
+    /// `seconds`: see `Deadline.usual`.
+    func connect(seconds: Int? = 30) throws(CommandFailure) -> RegistryConnection {
+        try RegistryConnection(try addresses, until: try .usual(seconds: seconds))
+    }
+
+    /// For a command that runs until it is stopped.
+    func connect(isFollowing: Bool, seconds: Int = 30) throws(CommandFailure) -> RegistryConnection
+    {
+        try isFollowing ? RegistryConnection(try addresses) : connect(seconds: seconds)
     }
 
     var addresses: [Endpoint] {
@@ -58,8 +65,8 @@ struct NodeOptions: ParsableArguments {
 
 extension RegistryConnection {
     /// The zone of the node that answers.
-    fileprivate func nearestZone(_ seconds: Int) throws(CommandFailure) -> String {
-        try get(.nodes, [], seconds: seconds).checked("").data.items.first?["zone"].text ?? ""
+    fileprivate func nearestZone(_ seconds: Int?) throws(CommandFailure) -> String {
+        try ask(.nodes, seconds: seconds).data([API.Node].self).first?.zone ?? ""
     }
 }
 
@@ -70,6 +77,11 @@ struct OutputOptions: ParsableArguments {
 
     func show(_ tree: JSONTree) throws(CommandFailure) {
         try CommandOutput.write(line: tree.json)
+    }
+
+    /// Confirms a write whose response has no data.
+    func confirm(_ answer: Answer, _ sentence: String) throws(CommandFailure) {
+        if json { try show(answer.tree) } else { CommandOutput.note(sentence) }
     }
 }
 
@@ -151,20 +163,29 @@ struct EnvOptions: ParsableArguments {
             """, valueName: "name"))
     var env: String?
 
-    func value(
-        at registry: RegistryConnection, seconds: Int = 10
-    ) throws(CommandFailure) -> String {
+    func value(at registry: RegistryConnection, seconds: Int? = nil) throws(CommandFailure)
+        -> String
+    {
         try Self.value(env, at: registry, seconds: seconds)
     }
 
-    static func value(_ env: String?, at registry: RegistryConnection, seconds: Int = 10)
+    func app(_ given: String, at registry: RegistryConnection) throws(CommandFailure) -> API.AppName
+    {
+        try API.AppName(given, env: env, at: registry)
+    }
+
+    static func value(_ env: String?, at registry: RegistryConnection, seconds: Int? = nil)
         throws(CommandFailure) -> String
     {
-        if let env = env ?? Environment["DEPLOY_ENV"] { return env }
-        if try registry.nearestZone(seconds) == Trial.zone {
-            return Trial.env
-        }
+        if let env = try valueIfAny(env, at: registry, seconds: seconds) { return env }
         throw .broken("give --env, or set the environment variable DEPLOY_ENV")
+    }
+
+    static func valueIfAny(_ env: String?, at registry: RegistryConnection, seconds: Int? = nil)
+        throws(CommandFailure) -> String?
+    {
+        if let env = env ?? Environment["DEPLOY_ENV"] { return env }
+        return try registry.nearestZone(seconds) == Trial.zone ? Trial.env : nil
     }
 }
 
@@ -178,9 +199,9 @@ struct ZoneOptions: ParsableArguments {
             """, valueName: "name"))
     var zone: String?
 
-    func value(
-        at registry: RegistryConnection, seconds: Int = 10
-    ) throws(CommandFailure) -> String {
+    func value(at registry: RegistryConnection, seconds: Int? = nil) throws(CommandFailure)
+        -> String
+    {
         if let zone = zone ?? Environment["ZONE"] { return zone }
         return try registry.nearestZone(seconds)
     }
@@ -205,51 +226,52 @@ struct InstanceOptions: ParsableArguments {
         ])
     }
 
-    /// The instance as parameters of a request. The registry is asked for what is not set, each
-    /// node for at most `seconds`.
-    func fields(
-        at registry: RegistryConnection, seconds: Int = 10
-    ) throws(CommandFailure) -> [(String, String)] {
-        let hostname =
-            host.hostname ?? Environment["HOSTNAME"] ?? Machine.current().hostName
-        return [
-            ("zone", try zone.value(at: registry, seconds: seconds)),
-            ("env", try env.value(at: registry, seconds: seconds)),
-            ("appid", app.appID), ("hostname", hostname),
-        ]
+    private var hostname: String {
+        host.hostname ?? Environment["HOSTNAME"] ?? Machine.current().hostName
+    }
+
+    /// The registry is asked for what is not set, each node for at most `seconds`.
+    func key(at registry: RegistryConnection, seconds: Int? = nil) throws(CommandFailure) -> API.Key
+    {
+        var key = API.Key()
+        key.zone = try zone.value(at: registry, seconds: seconds)
+        key.env = try env.value(at: registry, seconds: seconds)
+        (key.appid, key.hostname) = (app.appID, hostname)
+        return key
+    }
+
+    /// The same for an instance that is there, which an ID may name. Without a zone it may be in
+    /// another zone, unless the usual zone has or remembers an instance of that name: a repeated
+    /// deregistration must not go on to a namesake. `missing`: the message if there is none.
+    func existing(at registry: RegistryConnection) throws(CommandFailure)
+        -> (key: API.Key, missing: String)
+    {
+        var key = API.Key()
+        key.zone = try zone.value(at: registry)
+        let name = try env.app(app.appID, at: registry)
+        var names = try InstanceNames(hostname, of: name, zone: key.zone, at: registry)
+        var hint = names.hint
+        if !names.isRegistered, zone.zone ?? Environment["ZONE"] == nil, host.hostname != nil,
+            let other = names.zones.first
+        {
+            if names.isKnown {
+                hint = "; there is one with --zone \(other)"
+            } else if names.zones.count > 1 {
+                let all = names.zones.prefix(10).joined(separator: ", ")
+                throw .broken("\(hostname) is in several zones, so give --zone: \(all)")
+            } else {
+                CommandOutput.note("\(hostname) is in the zone \(other)")
+                (key.zone, names.zone, hint) = (other, other, "")
+            }
+        }
+        (key.env, key.appid, key.hostname) = (name.env, name.appid, try names.hostname)
+        return (key, "no such instance; check its name, --zone and --env\(hint)")
     }
 }
 
-extension InstanceOptions {
-    /// The same for an instance that is there, which an ID may name. Without a zone it may be in
-    /// another zone, unless the usual zone has or remembers an instance of that name: a repeated
-    /// deregistration must not go on to a namesake.
-    func existing(at registry: RegistryConnection) throws(CommandFailure)
-        -> (fields: [(String, String)], hint: String)
-    {
-        var value = Dictionary(try fields(at: registry)) { $1 }
-        let (given, env) = (value["hostname"] ?? "", value["env"] ?? "")
-        var names = try InstanceNames(
-            given, of: app.appID, env: env, zone: value["zone"], at: registry)
-        var hint = names.hint
-        if !names.isListed, zone.zone ?? Environment["ZONE"] == nil, host.hostname != nil {
-            let zones = try InstanceNames.zones(of: given, in: app.appID, env: env, at: registry)
-            if names.isKnown, let other = zones.first {
-                hint = Message.shown("; there is one with --zone \(other)")
-            }
-            if !names.isKnown, zones.count > 1 {
-                let all = zones.prefix(10).joined(separator: ", ")
-                throw .broken(Message.shown("\(given) is in several zones, so give --zone: \(all)"))
-            }
-            if !names.isKnown, let other = zones.first {
-                StandardStream.error.write(line: Message.shown("\(given) is in the zone \(other)"))
-                (value["zone"], hint) = (other, "")
-                names = try InstanceNames(given, of: app.appID, env: env, zone: other, at: registry)
-            }
-        }
-        value["hostname"] = try names.hostname
-        return (value.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }, hint)
-    }
+extension API.Key {
+    /// How a confirmation names the instance.
+    var title: String { "\(hostname) of \(env)/\(appid) in \(zone)" }
 }
 
 /// Makes a removal repeatable.
@@ -279,18 +301,6 @@ enum NameArgument {
                 Message.wrong(
                     what, "\"\(Message.shown(name))\"",
                     mustBe: "\(KeyField.unpaddedRule), and without control characters."))
-        }
-    }
-}
-
-extension RegistryConnection.Answer {
-    /// Returns the answer if its code is 0, and throws otherwise. `what` is the message for -404,
-    /// which means that nothing was found.
-    func checked(_ what: String) throws(CommandFailure) -> RegistryConnection.Answer {
-        switch code {
-        case 0: return self
-        case -404: throw .nothing(what)
-        default: throw .refused(code: code, message: message)
         }
     }
 }

@@ -1,4 +1,3 @@
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A table for people, with columns as wide as their content. Values from the registry may hold
@@ -33,7 +32,9 @@ struct TextTable {
         }
     }
 
-    func show() throws(CommandFailure) {
-        for line in lines { try CommandOutput.write(line: line) }
-    }
+    func show() throws(CommandFailure) { try CommandOutput.show(lines) }
+}
+
+extension String {
+    var orDash: String { isEmpty ? "-" : self }
 }

@@ -6,6 +6,7 @@ import Glibc
 struct TimeArgument: ExpressibleByArgument {
     let milliseconds: Int
 
+    static let form = "a time has a unit, as in 30s, 5m or 2h"
     private static let units: [Substring: Double] = [
         "ms": 1, "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000, "w": 604_800_000,
     ]
@@ -51,6 +52,8 @@ struct MomentArgument: ExpressibleByArgument {
     let ahead: TimeArgument
     let behind: TimeArgument
     private var isDate = false
+
+    static let form = TimeArgument.form + ", and a date is written like 2027-01-31 or 14:30"
 
     init?(argument: String) {
         if let length = TimeArgument(argument: argument) {

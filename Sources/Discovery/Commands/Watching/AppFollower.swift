@@ -6,8 +6,8 @@ import Glibc
 struct AppFollower {
     struct App {
         let name: String
-        /// The last list with instances. Null: there was none yet.
-        var data = JSONTree.null
+        /// The last list with instances. Nil: there was none yet.
+        var data: API.App?
         /// Whether a node has said since that the app has no instances left.
         var isGone = false
         /// Whether it is gone because the token may not read it.
@@ -32,18 +32,18 @@ struct AppFollower {
         self.apps = apps.map { App(name: $0) }
     }
 
-    /// Polls once. Returns the lists that have changed, by app, or nil if none has. Throws only
-    /// errors that would come again. `isQuick`: the poll is held only for a moment, because the
-    /// caller has something to try again soon.
+    /// Polls once. Returns the lists that have changed, also as the node has sent them, or nil.
+    /// Throws only errors that would come again. `isQuick`: the poll is held only for a moment,
+    /// because the caller has something to try again soon.
     mutating func next(
         _ registry: RegistryConnection, isQuick: Bool
-    ) throws(CommandFailure) -> JSONTree? {
+    ) throws(CommandFailure) -> (lists: JSONMap<API.App>, tree: JSONTree)? {
         let began = Clocks.monotonic
-        var news: JSONTree?
+        var news: (lists: JSONMap<API.App>, tree: JSONTree)?
         var outcome = PollPace.Outcome.failure
         do throws(CommandFailure) {
-            let answer = try registry.poll(
-                seconds: AppFollower.pollSeconds,
+            let answer = try registry.ask(
+                .polls, seconds: AppFollower.pollSeconds,
                 hold: isQuick ? AppFollower.quickMilliseconds : nil, fields: { fields(for: $0) })
             guard answer.code == 0 || answer.code == -304 else {
                 throw .refused(code: answer.code, message: answer.message)
@@ -51,8 +51,9 @@ struct AppFollower {
             cursor.answered(by: "\(answer.node)", now: .now)
             if isLost { StandardStream.error.write(line: "the registry answers again") }
             (isLost, hasWorked) = (false, true)
-            let lists = cursor.expand(answer.data)
-            if answer.code == 0, take(lists) { news = lists }
+            let tree = cursor.expand(answer.rawData)
+            let lists: JSONMap<API.App> = try answer.decode(answer.code == 0 ? tree : .null)
+            if take(lists) { news = (lists, tree) }
             outcome = news == nil ? .noNews : .news
         } catch {
             if error.endsFollower(hasWorked: hasWorked) { throw error }
@@ -70,11 +71,11 @@ struct AppFollower {
     mutating func confirm(at registry: RegistryConnection) {
         guard !isLost, Clocks.monotonic >= nextConfirmation else { return }
         nextConfirmation = Clocks.monotonic + 29_000_000_000
-        for (index, app) in apps.enumerated() where app.data != .null && !app.isGone {
+        for (index, app) in apps.enumerated() where app.data != nil && !app.isGone {
             let code: Int
             do throws(CommandFailure) {
                 let fields = [("env", env), ("appid", app.name), ("status", "2")]
-                code = try registry.get(.fetch, fields, seconds: 2).code
+                code = try registry.ask(.fetch, fields, seconds: 2).code
             } catch {
                 return
             }
@@ -92,7 +93,7 @@ struct AppFollower {
         var fields = [("env", env), ("hostname", Machine.current().hostName)]
         for app in apps {
             let latest = cursor.latest(
-                of: app.name, at: "\(node)", hasList: app.data != .null && !app.isGone, now: .now)
+                of: app.name, at: "\(node)", hasList: app.data != nil && !app.isGone, now: .now)
             fields += [("appid", app.name), ("latest_timestamp", "\(latest)")]
             if hasRoomForCursors {
                 fields.append(("cursor", cursor.cursor(of: app.name, at: "\(node)")))
@@ -102,15 +103,14 @@ struct AppFollower {
     }
 
     /// Whether there is anything new in the answer.
-    private mutating func take(_ data: JSONTree) -> Bool {
+    private mutating func take(_ lists: JSONMap<API.App>) -> Bool {
         var isNews = false
         for index in apps.indices {
-            let news = data[apps[index].name]
-            guard news != .null,
-                cursor.heard(news["latest_timestamp"].integer, of: apps[index].name)
+            guard let news = lists[apps[index].name],
+                cursor.heard(news.latest, of: apps[index].name)
             else { continue }
             (isNews, apps[index].isHidden) = (true, false)
-            apps[index].isGone = news["instances"].members.allSatisfy { $0.value.items.isEmpty }
+            apps[index].isGone = news.instances.isEmpty
             if !apps[index].isGone { apps[index].data = news }
         }
         return isNews

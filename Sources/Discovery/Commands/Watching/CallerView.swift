@@ -8,8 +8,8 @@ enum CallerView {
     /// with their own weights.
     /// A split or a warm-up changes the weights only if it changes the shares.
     static func rows(
-        _ data: JSONTree, zone: String?, where isUsable: (JSONTree) -> Bool = { _ in true }
-    ) -> [(instance: JSONTree, weight: Int64)] {
+        _ data: API.App, zone: String?, where isUsable: (API.Instance) -> Bool = { _ in true }
+    ) -> [(instance: API.Instance, weight: Int64)] {
         let (shaped, own) = (
             rows(data, zone: zone, by: weight, isUsable),
             rows(data, zone: zone, by: ownWeight, isUsable)
@@ -23,18 +23,18 @@ enum CallerView {
     }
 
     private static func rows(
-        _ data: JSONTree, zone: String?, by weight: (JSONTree) -> Int64,
-        _ isUsable: (JSONTree) -> Bool
-    ) -> [(instance: JSONTree, weight: Int64)] {
-        let zones = data["instances"].members.map { group in
+        _ data: API.App, zone: String?, by weight: (API.Instance) -> Int64,
+        _ isUsable: (API.Instance) -> Bool
+    ) -> [(instance: API.Instance, weight: Int64)] {
+        let zones = data.zones.entries.map { group in
             (
                 name: group.name,
-                instances: group.value.items.filter { $0["status"] == .integer(1) && isUsable($0) }
-                    .sorted { $0["hostname"].text < $1["hostname"].text }
+                instances: group.value.filter { $0.isUp && isUsable($0) }
+                    .sorted { $0.key.hostname < $1.key.hostname }
             )
         }
         let weights = zones.map { $0.instances.map(weight) }
-        let rule = zone.flatMap { data["scheduler"].schedule[$0] }
+        let rule = zone.flatMap { data.scheduler.schedule[$0] }
         let (_, finals) = Balancing.weights(
             of: weights, shares: rule.map { shares in zones.map { max(0, shares[$0.name] ?? 0) } },
             own: zones.firstIndex { $0.name == zone })
@@ -57,19 +57,19 @@ enum CallerView {
     }
 
     private static func pairs(
-        _ instances: [[JSONTree]], _ weights: [[Int64]]
-    ) -> [(instance: JSONTree, weight: Int64)] {
+        _ instances: [[API.Instance]], _ weights: [[Int64]]
+    ) -> [(instance: API.Instance, weight: Int64)] {
         zip(instances.joined(), weights.joined()).filter { $0.1 > 0 }
             .map { (instance: $0.0, weight: $0.1) }
     }
 
-    private static func weight(_ instance: JSONTree) -> Int64 {
-        Balancing.weight(instance["metadata"]["weight"].text.utf8.span)
+    private static func weight(_ instance: API.Instance) -> Int64 {
+        Balancing.weight(Array((instance.metadata["weight"] ?? "").utf8).span)
     }
 
     /// The weight without a split and a warm-up.
-    private static func ownWeight(_ instance: JSONTree) -> Int64 {
-        guard let mark = instance["metadata"][ShapedWeight.markKey].textIfAny else {
+    private static func ownWeight(_ instance: API.Instance) -> Int64 {
+        guard let mark = instance.metadata[ShapedWeight.markKey] else {
             return weight(instance)
         }
         let own = Array(mark.utf8.prefix { $0 != 0x20 })

@@ -12,10 +12,10 @@ struct ListChanges {
     /// The facts that were printed last about each instance.
     private var told: [Key: String] = [:]
 
-    /// The changes since the last call. `data`: apps by name, as `polls` answers.
-    mutating func lines(_ data: JSONTree) -> [String] {
+    /// The changes since the last call.
+    mutating func lines(_ apps: JSONMap<API.App>) -> [String] {
         var lines: [String] = []
-        for app in data.members {
+        for app in apps.entries {
             let known = told.filter { $0.key.app == app.name }
             let present = ListChanges.instances(of: app)
             for (key, _) in known where present[key] == nil { lines.append(line("-", key, "")) }
@@ -27,24 +27,23 @@ struct ListChanges {
         return lines.sorted()
     }
 
-    private static func instances(of app: JSONTree.Member) -> [Key: String] {
+    private static func instances(of app: JSONMap<API.App>.Entry) -> [Key: String] {
         var instances: [Key: String] = [:]
-        for zone in app.value["instances"].members {
-            for instance in zone.value.items where instance["status"] == .integer(1) {
+        for zone in app.value.zones.entries {
+            for instance in zone.value where instance.isUp {
                 let key = Key(
-                    app: app.name, zone: zone.name, hostname: instance["hostname"].text)
+                    app: app.name, zone: zone.name, hostname: instance.key.hostname)
                 instances[key] = facts(of: instance)
             }
         }
         return instances
     }
 
-    private static func facts(of instance: JSONTree) -> String {
-        var facts = instance["addrs"].items.map(\.text)
-        let version = instance["version"].text
-        if !version.isEmpty { facts.append("version=\(version)") }
-        facts += instance["metadata"].members.filter { !isBookkeeping($0.name) }
-            .map { "\($0.name)=\($0.value.text)" }
+    private static func facts(of instance: API.Instance) -> String {
+        var facts = instance.addrs
+        if !instance.version.isEmpty { facts.append("version=\(instance.version)") }
+        facts += instance.metadata.entries.filter { !isBookkeeping($0.name) }
+            .map { "\($0.name)=\($0.value)" }
         return facts.joined(separator: " ")
     }
 

@@ -64,7 +64,7 @@ struct RenderedFile {
         do { template = try Self.template(at: source, apps: appIDs) } catch {
             message = "\(error); the template stays as it was"
         }
-        StandardStream.error.write(line: Message.shown(message))
+        CommandOutput.note(message)
     }
 
     /// Brings the file up to date, also if another program has changed it. Returns whether a step
@@ -78,7 +78,7 @@ struct RenderedFile {
             let status = ChildProgram.shell(command) { [path] seconds in
                 let line =
                     "\(command): still runs after \(seconds) s; \(path) is not updated meanwhile"
-                StandardStream.error.write(line: Message.shown(line))
+                CommandOutput.note(line)
             }
             isCommandDue = status != 0
             if isCommandDue {
@@ -92,7 +92,7 @@ struct RenderedFile {
 
     /// Renders the file. Returns false if that has to be tried again.
     private mutating func render(_ apps: [AppFollower.App]) -> Bool {
-        let unknown = apps.filter { $0.data == .null }.map(\.name)
+        let unknown = apps.filter { $0.data == nil }.map(\.name)
         if !unknown.isEmpty {
             let names = unknown.joined(separator: ", ")
             tell("\(path): not written yet; waiting for instances of \(names)")
@@ -130,11 +130,13 @@ struct RenderedFile {
     }
 
     private mutating func usableRows(of app: AppFollower.App) -> [Template.Row] {
-        func row(_ instance: JSONTree, _ weight: Int64) -> Template.Row? {
+        func row(_ instance: API.Instance, _ weight: Int64) -> Template.Row? {
             Template.Row(app: app.name, instance, weight: weight, scheme: scheme)
         }
-        let others = CallerView.rows(app.data, zone: zone).filter { row($0.instance, 1) == nil }
-        let usable = CallerView.rows(app.data, zone: zone) { row($0, 1) != nil }
+        let others = CallerView.rows(app.data ?? API.App(), zone: zone).filter {
+            row($0.instance, 1) == nil
+        }
+        let usable = CallerView.rows(app.data ?? API.App(), zone: zone) { row($0, 1) != nil }
         let weights = CallerView.weights(usable.map(\.weight), atMost: weightMax)
         let rows = zip(usable, weights).compactMap { row($0.instance, $1) }
         let percent = CallerView.percentMoved(from: usable.map(\.weight), to: weights)
@@ -142,8 +144,7 @@ struct RenderedFile {
             tell("\(path): --weight-max moves \(percent) % of the requests for \(app.name)")
         }
         if !others.isEmpty {
-            let names = others.prefix(5).map { $0.instance["hostname"].text }.joined(
-                separator: ", ")
+            let names = others.prefix(5).map(\.instance.key.hostname).joined(separator: ", ")
             tell(
                 "\(path): \(others.count) of \(app.name) left out, for lack of a "
                     + "\(scheme):// address with host and port: \(names)")
@@ -159,7 +160,7 @@ struct RenderedFile {
     private mutating func tell(_ sentence: String) {
         telling.insert(sentence)
         if told.contains(sentence) { return }
-        StandardStream.error.write(line: Message.shown(sentence))
+        CommandOutput.note(sentence)
     }
 
     private mutating func replace(_ text: String) -> Bool {

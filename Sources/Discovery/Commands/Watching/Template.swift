@@ -10,16 +10,15 @@ struct Template {
 
         /// `weight`: the final one. Nil if the instance has no address of the scheme that can be
         /// called.
-        init?(app: String, _ instance: JSONTree, weight: Int64, scheme: String) {
-            let addresses = instance["addrs"].items.map(\.text)
-            let ends = addresses.filter { $0.lowercased().hasPrefix("\(scheme.lowercased())://") }
+        init?(app: String, _ instance: API.Instance, weight: Int64, scheme: String) {
+            let ends = instance.addrs.filter {
+                $0.lowercased().hasPrefix("\(scheme.lowercased())://")
+            }
             guard let end = ends.lazy.compactMap(Endpoint.init(address:)).first else { return nil }
-            metadata = Dictionary(
-                instance["metadata"].members.map { ($0.name, $0.value.text) }
-            ) { $1 }
+            metadata = Dictionary(instance.metadata.entries.map { ($0.name, $0.value) }) { $1 }
             words = [
-                "appid": app, "zone": instance["zone"].text,
-                "hostname": instance["hostname"].text, "version": instance["version"].text,
+                "appid": app, "zone": instance.key.zone, "hostname": instance.key.hostname,
+                "version": instance.version,
                 "scheme": scheme, "host": end.host.contains(":") ? "[\(end.host)]" : end.host,
                 "port": "\(end.port)",
                 "weight": "\(weight)",

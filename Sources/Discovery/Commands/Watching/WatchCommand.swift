@@ -124,16 +124,20 @@ struct WatchCommand: ClientCommand {
         let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(SharedFile.init)
         Termination.begin(onHangUp: file?.reload ?? Credentials.takeHangUp)
         let registry = try RegistryConnection(try nodes.addresses, isConsumer: true)
-        var follower = AppFollower(env: try env.value(at: registry), apps: apps.appIDs)
+        // A template names its apps as they were given.
+        let (env, appIDs) =
+            file == nil
+            ? try API.AppName.all(apps.appIDs, env: env.env, at: registry)
+            : (try env.value(at: registry), apps.appIDs)
+        var follower = AppFollower(env: env, apps: appIDs)
         if file == nil {
-            let names = apps.appIDs.joined(separator: ", ")
-            StandardStream.error.write(
-                line: Message.shown("watching \(names) in \(follower.env); Ctrl-C ends it"))
+            let names = appIDs.joined(separator: ", ")
+            CommandOutput.note("watching \(names) in \(follower.env); Ctrl-C ends it")
         }
         for name in apps.appIDs where name.contains("*") {
             let advice =
                 "\(name) is taken as a name, not a pattern; discovery events --follow shows "
-            StandardStream.error.write(line: Message.shown(advice + "the changes of all apps"))
+            CommandOutput.note(advice + "the changes of all apps")
         }
         var changes = ListChanges()
         var isDue = false
@@ -143,10 +147,12 @@ struct WatchCommand: ClientCommand {
             isDue = file?.advance(follower.apps) ?? false
             guard let data, file == nil else { continue }
             if format.json {
-                try format.show(data)
+                try format.show(data.tree)
             } else {
                 let time = LocalTime.text(time(nil))
-                for line in changes.lines(data) { try CommandOutput.write(line: "\(time) \(line)") }
+                for line in changes.lines(data.lists) {
+                    try CommandOutput.write(line: "\(time) \(line)")
+                }
             }
         }
     }

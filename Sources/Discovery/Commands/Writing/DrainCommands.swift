@@ -26,16 +26,12 @@ struct DrainOptions: ParsableArguments {
 
     var hostname: String { host.hostname ?? "" }
 
-    func fields(at registry: RegistryConnection) throws(CommandFailure)
-        -> (fields: [(String, String)], hint: String)
-    {
-        let env = try env.value(at: registry)
-        let names = try InstanceNames(hostname, of: app.appID, env: env, zone: zone, at: registry)
-        let fields = [
-            ("env", env), ("appid", app.appID), ("hostname", try names.hostname),
-            ("zone", zone ?? ""),
-        ]
-        return (fields, names.hint)
+    func fields(at registry: RegistryConnection) throws(CommandFailure) -> (
+        fields: Fields, hint: String
+    ) {
+        let app = try env.app(app.appID, at: registry)
+        let names = try InstanceNames(hostname, of: app, zone: zone, at: registry)
+        return (app.fields + [("hostname", try names.hostname), ("zone", zone ?? "")], names.hint)
     }
 }
 
@@ -92,47 +88,24 @@ struct DrainCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
         let (named, hint) = try instance.fields(at: registry)
-        let fields =
-            named + [
-                ("seconds", end.ahead.seconds), ("reason", reason),
-                ("force", "\(force)"),
-            ]
-        let answer = try registry.post(.drain, fields)
-        // The last instance of an app. The message names the parameter of the API.
-        if answer.message.contains("force=true") {
-            throw .refused(
-                code: answer.code,
-                message: answer.message.replacing("force=true", with: "--force"))
-        }
+        let own = [("seconds", end.ahead.seconds), ("reason", reason), ("force", "\(force)")]
+        let answer = try registry.ask(.drain, named + own)
         if answer.code == -400, answer.message.contains("is not registered") {
             throw .nothing(answer.message + hint)
         }
-        _ = try answer.checked("")
-        if format.json { return try format.show(answer.data) }
+        let report = try answer.data(API.DrainReport.self)
+        if format.json { return try format.show(answer.rawData) }
         let time = DurationText.text(milliseconds: end.ahead.milliseconds)
-        try CommandOutput.write(
-            line: Message.shown("\(instance.hostname) takes no traffic for \(time)"))
-        for warning in answer.data["warnings"].items {
-            try CommandOutput.write(line: Message.shown("warning: \(warning.text)"))
-        }
-        try DrainCommand.show(answer.data)
-    }
-
-    /// Says which nodes know of the change.
-    static func show(_ data: JSONTree) throws(CommandFailure) {
-        let told = data["told"].items.map(\.text).joined(separator: ", ")
-        try CommandOutput.write(line: Message.shown("consumers were told by \(told)"))
-        let untold = data["untold"].items.map(\.text).joined(separator: ", ")
-        if !untold.isEmpty {
-            try CommandOutput.write(
-                line: Message.shown("these nodes will be told later: \(untold)"))
-        }
-        if data["stored"] == .boolean(false) {
-            try CommandOutput.write(
-                line:
-                    "not on disk yet: the node's store is behind or failing; see the node's log"
-            )
-        }
+        try CommandOutput.show(
+            ["\(instance.hostname) takes no traffic for \(time)"]
+                + report.warnings.map { "warning: \($0)" }
+                + report.delivery.lines(isStored: report.isStored))
+        let app = API.AppName(env: report.key.env, appid: report.key.appid)
+        guard let emptied = report.empties, let advice = ConsumerAdvice(of: app, at: registry)
+        else { return }
+        try CommandOutput.show(
+            emptied == DrainReport.Emptied.app.rawValue
+                ? advice.linesOnEmptyList : advice.lines(emptying: [report.key.zone]))
     }
 }
 
@@ -162,11 +135,13 @@ struct UndrainCommand: ClientCommand {
 
     private func undrain() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let answer = try registry.post(.undrain, try instance.fields(at: registry).fields)
+        let answer = try registry.ask(.undrain, try instance.fields(at: registry).fields)
             .checked("\(instance.hostname) is not drained; see discovery drains")
-        if format.json { return try format.show(answer.data) }
-        try CommandOutput.write(line: Message.shown("\(instance.hostname) is no longer drained"))
-        try DrainCommand.show(answer.data)
+        if format.json { return try format.show(answer.rawData) }
+        let report = try answer.data(API.DrainReport.self)
+        try CommandOutput.show(
+            ["\(instance.hostname) is no longer drained"]
+                + report.delivery.lines(isStored: report.isStored))
     }
 }
 
@@ -190,19 +165,17 @@ struct DrainsCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func carryOut() throws(CommandFailure) {
-        let drains = try nodes.connect().get(.drains, []).checked("").data.items
-            .filter { env == nil || $0["env"].text == env }
-        if format.json { try format.show(.list(drains)) }
+        let drains = try nodes.connect().ask(.drains).data([API.Drain].self)
+            .filter { env == nil || $0.key.env == env }
+        if format.json { try format.show(drains.tree.sorted) }
         if drains.isEmpty { throw .nothing("no instance is drained") }
         if format.json { return }
         var table = TextTable("APP", "ENV", "ZONE", "HOSTNAME", "LEFT", "BY", "REASON")
         let now = Int64(time(nil))
         for drain in drains {
-            let left = drain["end_timestamp"].integer / 1_000_000_000 - now
-            table.add(
-                drain["appid"].text, drain["env"].text, drain["zone"].text,
-                drain["hostname"].text, Self.text(seconds: left), drain["author"].text,
-                drain["reason"].text)
+            let left = Self.text(seconds: drain.end.nanoseconds / 1_000_000_000 - now)
+            let key = drain.key
+            table.add(key.appid, key.env, key.zone, key.hostname, left, drain.author, drain.reason)
         }
         try table.show()
     }

@@ -7,8 +7,30 @@ enum ExportLine {
         "env", "appid", "zone", "hostname", "addrs", "status", "region", "version", "metadata",
     ]
 
-    /// Why every node would refuse the instance whatever its limits are, or a part would be lost.
-    static func problem(of instance: JSONTree) -> String? {
+    static func read(_ line: JSONTree) throws(Rejection) -> API.Instance {
+        if let problem = problem(of: line) { throw Rejection(problem) }
+        // As a node reads metadata.
+        let metadata = line["metadata"].members.map { member in
+            let text = member.value == .null ? "" : member.value.textIfAny ?? member.value.json
+            return JSONTree.Member(name: member.name, value: .text(text))
+        }
+        let own = line.members.filter {
+            keys.contains($0.name) && $0.name != "metadata" && $0.value != .null
+        }
+        return try API.Instance(
+            json: .object(own + [.init(name: "metadata", value: .object(metadata))]))
+    }
+
+    /// Why no node would take the instance from this command. Other protocols may have registered
+    /// it.
+    static func obstacle(toWriting instance: API.Instance) -> String? {
+        if instance.addrs.isEmpty { return wrong("addrs", .null, mustBe: addressesRule) }
+        return instance.content.flatMap { Declarations($0).problem }
+    }
+
+    private static let addressesRule = "a list like [\"http://10.0.0.1:80\"]"
+
+    private static func problem(of instance: JSONTree) -> String? {
         guard let names = instance.membersIfAny?.map(\.name) else {
             return Message.wrong("the line", instance.found, mustBe: "an object for one instance")
         }
@@ -26,10 +48,7 @@ enum ExportLine {
 
     private static func problem(withValuesOf instance: JSONTree) -> String? {
         let addresses = instance["addrs"]
-        if addresses.items.isEmpty {
-            let found = addresses == .list([]) ? JSONTree.null : addresses
-            return wrong("addrs", found, mustBe: "a list like [\"http://10.0.0.1:80\"]")
-        }
+        if addresses.itemsIfAny == nil { return wrong("addrs", addresses, mustBe: addressesRule) }
         for (index, address) in addresses.items.enumerated() where address.text.isEmpty {
             return wrong("addrs[\(index)]", address, mustBe: "an address as a string")
         }
@@ -60,11 +79,6 @@ enum ExportLine {
         where member.value.membersIfAny != nil || member.value.itemsIfAny != nil {
             return wrong("metadata.\(Message.quote(member.name))", member.value, mustBe: "a string")
         }
-        return Declarations(
-            metadata: metadata.members.map {
-                InstanceContent.Entry(key: Array($0.name.utf8), value: Array($0.value.text.utf8))
-            },
-            addresses: instance["addrs"].items.map { Array($0.text.utf8) }
-        ).problem
+        return nil
     }
 }

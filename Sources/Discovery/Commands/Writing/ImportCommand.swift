@@ -51,13 +51,22 @@ struct ImportCommand: ClientCommand {
         } catch {
             throw .broken("\(file): cannot be read: \(error)")
         }
-        let instances = try read(text)
-        let registry = try nodes.connect()
-        let lines = try ImportLine.compare(instances, at: registry)
-        if update, let twice = ImportLine.repetition(in: lines) {
-            throw .broken("\(file): \(twice)")
-        }
+        var lines = try read(text)
+        let registry = try nodes.connect(seconds: nil)
+        try ImportLine.compare(&lines, at: registry)
         let due = lines.filter { $0.isNew || (update && !$0.differences.isEmpty) }
+        for line in due {
+            if let problem = ExportLine.obstacle(toWriting: line.instance) {
+                throw malformed(line: line.number, problem)
+            }
+            let place = "\(file): line \(line.number)"
+            if let refusal = line.refusal {
+                throw .refused(code: -400, message: "\(place): \(refusal)")
+            }
+            if line.isNew, let name = line.instance.key.names.first(where: KeyField.isPadded) {
+                CommandOutput.note("warning: \(place): the name \"\(name)\" has spaces around it")
+            }
+        }
         if !dryRun { try register(due, at: registry) }
         try report(lines, due: due)
     }
@@ -68,18 +77,17 @@ struct ImportCommand: ClientCommand {
         var refused = 0
         for (done, line) in due.enumerated() {
             do throws(CommandFailure) {
-                _ = try registry.post(.register, Self.fields(line.instance)).checked("")
+                try registry.ask(line.route, line.instance.fields).checked()
             } catch {
                 let place = "\(file): line \(line.number)"
                 // The address that allowed the check was that of its program, not of this command.
                 if case .refused(-400, let message) = error, message.hasPrefix("the check ") {
-                    StandardStream.error.write(
-                        line: Message.shown("\(place): \(line.name): \(message)"))
+                    CommandOutput.note("\(place): \(line.instance.title): \(message)")
                     refused += 1
                     continue
                 }
-                StandardStream.error.write(
-                    line: "\(place): the import stopped at \(Message.shown(line.name)); "
+                CommandOutput.note(
+                    "\(place): the import stopped at \(line.instance.title); "
                         + "instances registered before it: \(done - refused)")
                 throw error
             }
@@ -109,10 +117,8 @@ struct ImportCommand: ClientCommand {
             if update || dryRun { members.append(("changes", .list(due.map(\.tree)))) }
             return try format.show(.object(members.map { .init(name: $0, value: $1) }))
         }
-        for line in due where dryRun || !line.isNew {
-            try CommandOutput.write(line: Message.shown(line.text))
-        }
-        var parts = ["registered \(OrderText.many(Int64(added), "instance"))"]
+        try CommandOutput.show(due.filter { dryRun || !$0.isNew }.map(\.text))
+        var parts = ["registered \(many(added, "instance"))"]
         if update { parts.append("updated \(differing)") }
         if skipped > 0 {
             parts.append(
@@ -122,36 +128,33 @@ struct ImportCommand: ClientCommand {
         try CommandOutput.write(line: prefix + parts.joined(separator: "; "))
     }
 
-    /// The instances, with the numbers of their lines.
-    private func read(
-        _ text: String
-    ) throws(CommandFailure) -> [(line: Int, instance: JSONTree)] {
-        var instances: [(line: Int, instance: JSONTree)] = []
+    private func read(_ text: String) throws(CommandFailure) -> [ImportLine] {
+        var (all, numbers) = ([ImportLine](), [[String]: Int]())
         // Only a line feed ends a line. The other line ends of Unicode may be part of a value.
-        let lines = text.utf8.split(
-            separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        for (index, line) in lines.enumerated() {
+        let lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        for (number, line) in zip(1..., lines) {
             if line.allSatisfy({ $0 == 0x20 || (0x09...0x0D).contains($0) }) { continue }
+            let (tree, instance): (JSONTree, API.Instance)
             do throws(Rejection) {
-                let tree = try JSONTree.read(line.span, "the text", firstLine: index + 1)
-                instances.append((index + 1, tree))
+                tree = try JSONTree.read(line.span, "the text", firstLine: number)
             } catch {
                 throw .broken("\(file): \(error.message); an export has one instance per line")
             }
-            if let problem = instances.last.flatMap({ ExportLine.problem(of: $0.instance) }) {
-                throw .broken(
-                    "\(file): line \(index + 1): \(problem); give the output of discovery export")
+            do throws(Rejection) {
+                instance = try ExportLine.read(tree)
+            } catch {
+                throw malformed(line: number, error.message)
             }
+            // Two lines for one instance would undo each other in every update.
+            if let first = numbers.updateValue(number, forKey: instance.key.names), update {
+                throw .broken("\(file): line \(number): \(instance.title) is in line \(first) too")
+            }
+            all.append(ImportLine(number: number, instance: instance))
         }
-        return instances
+        return all
     }
 
-    private static func fields(_ instance: JSONTree) -> [(String, String)] {
-        var fields = ["region", "zone", "env", "appid", "hostname", "version"].map {
-            ($0, instance[$0].text)
-        }
-        let status = instance["status"].integer
-        fields += [("status", "\(status)"), ("metadata", instance["metadata"].json)]
-        return fields + instance["addrs"].items.map { ("addrs", $0.text) }
+    private func malformed(line: Int, _ problem: String) -> CommandFailure {
+        .broken("\(file): line \(line): \(problem); give the output of discovery export")
     }
 }

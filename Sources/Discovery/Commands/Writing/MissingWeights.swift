@@ -1,24 +1,28 @@
+internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// Spring takes 1 for a missing weight, and kratos 100. Their shares are wrong for an app in which
-/// only some instances have a weight.
+/// Some clients take another number for a missing weight than the registry does. Their shares are
+/// wrong for an app in which only some instances have a weight.
 enum MissingWeights {
-    /// Nil unless the app is such an app, and has consumers that may be Spring or kratos.
-    static func warning(about app: String, env: String, at registry: RegistryConnection) -> String?
-    {
-        let fields = [("env", env), ("appid", app)]
+    /// Warns if the app is such an app, and has consumers that may be such clients.
+    static func warn(about app: API.AppName, at registry: RegistryConnection) {
+        let consumers = ConsumerAdvice(of: app, at: registry)?.consumers ?? []
+        let clients = KnownClient.all.filter { client in
+            client.missingWeight ?? Balancing.weightUsual != Balancing.weightUsual
+                && consumers.contains(where: client.mayBe)
+        }
+        if clients.isEmpty { return }
         do throws(CommandFailure) {
-            let consumers = try registry.get(since13: .consumers, fields, seconds: 10)["consumers"]
-            let protocols = consumers.items.map { $0["protocol"].text }
-            guard protocols.contains(where: ["consul", "eureka"].contains) else { return nil }
-            let count = try registry.get(.fetch, fields + [("status", "1")]).data.instancesByZone
-                .flatMap(\.value.items).count { $0["metadata"]["weight"] == .null }
-            if count == 0 { return nil }
-            return "warning: Spring takes 1 for a missing weight and kratos 100, not 10. Give a "
-                + "weight to every instance of the app; it is missing in \(count) of them."
+            let count = try registry.listing(app.fields).rows.map(\.instance)
+                .count { $0.isUp && $0.metadata["weight"] == nil }
+            if count == 0 { return }
+            let taken = Set(clients.map { "\($0.name) takes \($0.missingWeight ?? 0)" }).sorted()
+            CommandOutput.note(
+                "warning: for a missing weight, \(taken.joined(separator: ", ")), and the "
+                    + "registry \(Balancing.weightUsual). Give a weight to every instance of the "
+                    + "app; it is missing in \(count) of them.")
         } catch {
-            // The update is made by now, and a node before 1.3 knows no consumers.
-            return nil
+            // The update is made by now.
         }
     }
 }

@@ -32,12 +32,7 @@ struct Pair: ExpressibleByArgument {
 
     /// The pairs as JSON, which is how the registry takes metadata.
     static func json(_ pairs: [Pair]) -> String {
-        let members = Dictionary(pairs.map { ($0.key, $0.value) }) { $1 }
-        return JSONTree.object(
-            members.sorted { $0.key < $1.key }.map {
-                JSONTree.Member(name: $0.key, value: .text($0.value))
-            }
-        ).json
+        JSONTree.record(Dictionary(pairs.map { ($0.key, .text($0.value)) }) { $1 }).json
     }
 }
 
@@ -67,7 +62,8 @@ struct RegisterCommand: ClientCommand {
               $ discovery register demo.db db-1 --addr tcp://10.0.0.9:5432 --permanent --check tcp
 
             \(CommandFailure.exitCodes)
-            """)
+            """,
+        hints: ["--weight": "--meta weight=N"])
 
     @OptionGroup var instance: InstanceOptions
 
@@ -134,13 +130,10 @@ struct RegisterCommand: ClientCommand {
             DeprecatedUsage.warn(Aliases.addressWithoutScheme)
         }
         let registry = try nodes.connect()
-        var fields = try instance.fields(at: registry)
-        fields += [
-            ("status", status.value), ("version", version), ("metadata", Pair.json(meta)),
-        ]
-        fields += addr.map { ("addrs", $0) }
-        let answer = try registry.post(.register, fields).checked("")
-        if format.json { try format.show(answer.tree) }
+        let key = try instance.key(at: registry)
+        let own = [("status", status.value), ("version", version), ("metadata", Pair.json(meta))]
+        let answer = try registry.ask(.register, key.fields + own + addr.map { ("addrs", $0) })
+        try format.confirm(try answer.checked(), "registered \(key.title)")
     }
 }
 
@@ -159,7 +152,8 @@ struct SetCommand: ClientCommand {
               $ discovery set demo.hello host-1 --meta weight=5
 
             \(CommandFailure.exitCodes)
-            """)
+            """,
+        hints: ["--weight": "--meta weight=N"])
 
     @OptionGroup var instance: InstanceOptions
 
@@ -183,24 +177,19 @@ struct SetCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
-        var (fields, hint) = try instance.existing(at: registry)
-        let missing = "no such instance; check its name, --zone and --env\(hint)"
+        let (key, missing) = try instance.existing(at: registry)
+        var fields = key.fields
         if let status { fields.append(("status", status.value)) }
         if !meta.isEmpty { fields.append(("metadata", Pair.json(meta))) }
-        let answer = try registry.post(.set, fields)
+        let answer = try registry.ask(.set, fields)
         // Nodes refuse a `set` as a whole if they do not know one of its instances.
         if answer.code == -400, answer.message.hasSuffix("is not registered in this zone") {
             throw .nothing(missing)
         }
-        _ = try answer.checked(missing)
-        if meta.contains(where: { $0.key == "weight" }),
-            let env = fields.first(where: { $0.0 == "env" })?.1,
-            let app = fields.first(where: { $0.0 == "appid" })?.1,
-            let warning = MissingWeights.warning(about: app, env: env, at: registry)
-        {
-            StandardStream.error.write(line: warning)
+        try format.confirm(try answer.checked(missing), "updated \(key.title)")
+        if meta.contains(where: { $0.key == "weight" }) {
+            MissingWeights.warn(about: API.AppName(env: key.env, appid: key.appid), at: registry)
         }
-        if format.json { try format.show(answer.tree) }
     }
 }
 
@@ -232,9 +221,8 @@ struct CancelCommand: ClientCommand {
 
     private func cancel() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let (fields, hint) = try instance.existing(at: registry)
-        let answer = try registry.post(.cancel, fields)
-            .checked("no such instance; check its name, --zone and --env\(hint)")
-        if format.json { try format.show(answer.tree) }
+        let (key, missing) = try instance.existing(at: registry)
+        let answer = try registry.ask(.cancel, key.fields).checked(missing)
+        try format.confirm(answer, "deregistered \(key.title)")
     }
 }

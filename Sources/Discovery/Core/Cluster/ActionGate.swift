@@ -7,7 +7,7 @@ struct ActionGate {
         /// The key of a drain, of a traffic rule or of an updated instance.
         let key: InstanceKey
         /// As in `Outbox.Write`.
-        let waiting: [UInt64]
+        var waiting: [UInt64]
     }
 
     /// What is to be queued for the zone now.
@@ -24,6 +24,8 @@ struct ActionGate {
         var actions: [Action] = []
         /// These actions get their own prerequisites next, so a deployment starves no action.
         var later: [Action] = []
+        /// Where each key is in `later`. Never walked.
+        var positions: [InstanceKey: Int] = [:]
     }
 
     /// The registrations since one time. Neither table is walked.
@@ -79,10 +81,16 @@ struct ActionGate {
     /// Nil if the action has nothing to wait for, or if `countMax` entries are held already.
     mutating func hold(_ action: Action, countMax: Int) -> Output? {
         let app = action.key.app
+        if let position = holds[app]?.positions[action.key] {
+            holds[app]?.later[position].waiting += action.waiting
+            return Output()
+        }
         guard heldCount < countMax,
             holds[app] != nil || older.byApp[app] != nil || newer.byApp[app] != nil
         else { return nil }
-        holds[app, default: Hold()].later.append(action)
+        let position = holds[app]?.later.count ?? 0
+        holds[app, default: Hold()].positions[action.key] = position
+        holds[app]?.later.append(action)
         heldKeys[action.key, default: 0] += 1
         heldCount += 1
         var output = Output()

@@ -75,7 +75,7 @@ struct BatchBuilder {
                 if batch.size > start, batch.size + size > end { return }
             }
             guard let write = peer.outbox.popWrite(of: priority) else { return }
-            guard let record, !isHeld(record, records) else {
+            guard let record, !isHeld(key, records.registry) else {
                 skipped.append(write)
                 continue
             }
@@ -94,11 +94,8 @@ struct BatchBuilder {
 
     /// The gate queues a held action again when it releases the action. Meanwhile, a later write
     /// passes if it ends the action, or if the instance has failed or gone.
-    private func isHeld(_ record: Record, _ records: RecordSource) -> Bool {
-        guard gate?.holds(record.key) == true else { return false }
-        if let rule = record.rule { return !rule.isEnd }
-        guard let instance = records.registry.instance(record.key) else { return false }
-        return instance.ownStatus == .waiting && !instance.isCritical
+    private func isHeld(_ key: InstanceKey, _ registry: Registry) -> Bool {
+        gate?.holds(key) == true && registry.isAction(key)
     }
 
     private mutating func take(

@@ -28,10 +28,7 @@ extension Cluster {
         let deadline = step.now.addingSaturated(Self.operatorWait)
         let waiting =
             missing > 0 ? [acks.wait(id, for: missing, until: deadline, report: report)] : []
-        let isOfApp = key.isDrain || OperatorRule.Subject(key)?.app != nil
-        let heldZones =
-            isOfApp && registry.traffic.rules[key]?.isOn == true
-            ? holdBack(key, waiting: waiting, at: step.now) : []
+        let heldZones = holdBack(key, waiting: waiting, registry, at: step.now)
         for peer in targets where !heldZones.contains(peers[peer].zone) {
             peers[peer].outbox.append(
                 key, waiting: peers[peer].isReachable ? waiting : [], since: step.now)

@@ -20,13 +20,13 @@ extension Cluster {
         case sync(SyncRequest, ExchangeReply)
     }
 
-    mutating func call(_ peer: Int, _ exchange: Exchange, in step: inout Step) -> PeerLink.Flight {
+    mutating func call(
+        _ peer: Int, _ exchange: Exchange, extraTime: TimeSpan = .zero, in step: inout Step
+    ) -> PeerLink.Flight {
         peers[peer].statistics.calls += 1
         var call = PeerCall(
             id: nextCall(), address: peers[peer].address, exchange: exchange,
-            timeout: peers[peer].link.patience(settings))
-        // The request waits at the peer behind those of other nodes.
-        if case .entries = exchange { call.timeout += 4 * settings.callTimeout }
+            timeout: peers[peer].link.patience(settings) + extraTime)
         call.isCompressed = isCompact(peer)
         step.effects.append(.call(call))
         return PeerLink.Flight(call: call.id, sent: step.now)
@@ -137,7 +137,8 @@ extension Cluster {
             peers[peer].outlook = Peer.Outlook(
                 time: step.now, missesThisNode: changes.missed.contains(address),
                 missedZones: changes.missedZones, unsteady: changes.unsteady,
-                isStuttering: changes.isStuttering, backlogZones: changes.backlogZones)
+                isStuttering: changes.isStuttering, backlogZones: changes.backlogZones,
+                lacksHistory: changes.lacksHistory)
         }
         if reply.version.rawValue < peers[peer].version.rawValue {
             let address = peers[peer].address

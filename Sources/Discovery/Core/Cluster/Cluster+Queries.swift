@@ -52,7 +52,9 @@ extension Cluster {
     /// The zones whose relays have owed responses to queries for over a second, and are getting on.
     func horizons(at now: Instant) -> [Stability.Horizon] {
         peers.indices.compactMap { peer in
-            guard peers[peer].target == .relay, peers[peer].link.makesProgress(at: now),
+            // A batch that has not timed out is still getting through, however slowly.
+            let lastChance = peers[peer].batches.first?.flight.sent ?? now
+            guard peers[peer].target == .relay, peers[peer].link.makesProgress(at: lastChance),
                 let since = peers[peer].queriesSince,
                 since + TimeSpan.second < now
             else { return nil }

@@ -83,8 +83,11 @@ extension Cluster {
     private mutating func boundOutbox(of peer: Int, in step: inout Step) {
         let countMax = settings.outboxMax
         guard peers[peer].outbox.writeCount > countMax else { return }
-        abandon(peers[peer].outbox.dropWrites(keeping: countMax / 2), at: peer, in: &step)
-        settleDroppedPrerequisites(at: peer, now: step.now)
+        // Dropped prerequisites open the gate, which may fill the outbox again.
+        while peers[peer].outbox.writeCount > countMax {
+            abandon(peers[peer].outbox.dropWrites(keeping: countMax / 2), at: peer, in: &step)
+            settleDroppedPrerequisites(at: peer, now: step.now)
+        }
         peers[peer].statistics.overflows += 1
         peers[peer].syncSoon(at: step.now.addingSaturated(TimeSpan.second))
         step.log(
@@ -141,6 +144,7 @@ extension Cluster {
             let key = changes.key(of: changes.renewals[Int(index)])
             // A heartbeat may have overtaken its record.
             if rejected.contains(key) || underWay.contains(key) { continue }
+            if divert(key, for: peers[peer].zone, registry, at: step.now) { continue }
             peers[peer].outbox.append(key, since: step.now)
         }
         for key in reply.refused.prefix(changes.records.count + renewalCount) {

@@ -24,6 +24,7 @@ extension Cluster {
                 count += peers[peer].outbox.writeCount * Outbox.writeBytes
                 count += peers[peer].renewals.count * SlotQueue.entryBytes
                 count += peers[peer].resends.count * SlotQueue.entryBytes
+                count += peers[peer].resends.tombstones.count * MemoryLayout<InstanceKey>.stride
                 count += peers[peer].gate.count * ActionGate.entryBytes
             }
             return count

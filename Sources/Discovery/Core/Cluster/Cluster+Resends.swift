@@ -39,11 +39,21 @@ extension Cluster {
         }
     }
 
+    /// No comparison finds a tombstone that a peer lacks. Without these tombstones, the peer would
+    /// take a deregistered instance back from an old store.
+    mutating func sendTombstones(to peer: PeerIndex, _ removals: Removals) {
+        let (index, node) = (peer.index, peers[peer.index].node)
+        guard peers[index].target != nil,
+            exchange(&peers[index].resends.tombstonesFor, with: node) != node
+        else { return }
+        peers[index].resends.tombstones = removals.lastingKeys
+    }
+
     /// Whether to call `advanceResends`.
     @inline(__always)
     mutating func hasResends(for peer: PeerIndex) -> Bool {
         peers[peer.index].resends.isGathering
-            || (peers[peer.index].resends.count > 0 && peers[peer.index].isReachable)
+            || (peers[peer.index].resends.hasRecords && peers[peer.index].isReachable)
     }
 
     mutating func advanceResends(
@@ -88,6 +98,9 @@ extension Cluster {
             }
             if let (slot, _) = peers[peer].resends.records.popFirst() {
                 peers[peer].outbox.append(registry[slot].key, as: .repair, since: now)
+            }
+            if let key = peers[peer].resends.tombstones.popFirst() {
+                peers[peer].outbox.append(key, as: .repair, since: now)
             }
         }
     }

@@ -17,6 +17,14 @@ extension Cluster {
         peers.compactMap { $0.pacing.copyDeadline(at: now) }.max()
     }
 
+    /// Whether each peer is reachable, and a round with it has ended.
+    var isInStep: Bool {
+        peers.indices.allSatisfy {
+            peers[$0].state == .thisNode || isAlias($0)
+                || peers[$0].isReachable && peers[$0].pacing.hasFinishedRound
+        }
+    }
+
     // MARK: Responses
 
     mutating func conclude(
@@ -67,12 +75,17 @@ extension Cluster {
             let note = Note.recordsSkipped(peers[peer].address, count: differences.skipped)
             step.log(note, throttledAs: "skipped")
         }
-        for key in differences.wanted.prefix(Self.wantedMax) { repair(key, at: peer, step.now) }
+        for key in differences.wanted.prefix(Self.wantedMax) {
+            repair(key, at: peer, registry, step.now)
+        }
     }
 
-    private mutating func repair(_ key: InstanceKey, at peer: Int, _ now: Instant) {
+    private mutating func repair(
+        _ key: InstanceKey, at peer: Int, _ registry: Registry, _ now: Instant
+    ) {
         guard peers[peer].target != nil else { return }
         peers[peer].statistics.repairs += 1
+        if divert(key, for: peers[peer].zone, registry, at: now) { return }
         peers[peer].outbox.append(key, as: .repair, since: now)
     }
 
@@ -93,7 +106,8 @@ extension Cluster {
     }
 
     mutating func noteMerged(
-        _ merged: Merged, _ key: InstanceKey, from peer: PeerIndex, at now: Instant
+        _ merged: Merged, _ key: InstanceKey, from peer: PeerIndex, _ registry: Registry,
+        at now: Instant
     ) {
         switch merged {
         case .taken:
@@ -102,7 +116,8 @@ extension Cluster {
             let learned = peers[peer.index].round?.learned ?? 0
             peers[peer.index].pacing.noteProgress(of: learned, at: now)
         // The peer learns of an eviction in its own round.
-        case .stale(let newer) where newer.kind != .evicted: repair(key, at: peer.index, now)
+        case .stale(let newer) where newer.kind != .evicted:
+            repair(key, at: peer.index, registry, now)
         case .stale, .same: break
         case .refused: peers[peer.index].round?.divergent += 1
         }
@@ -168,11 +183,16 @@ extension Cluster {
             buckets = buckets.suffix(max(Self.pageBucketsMin, fitting))
             if !round.pages.isEmpty { buckets = buckets.drop { !round.holdsInstances($0) } }
         }
-        let entries = records.entries(in: Array(buckets), bytesMax: settings.entriesBytesMax)
+        var entries = records.entries(in: Array(buckets), bytesMax: settings.entriesBytesMax)
+        if isDistant(peer), !bootstrap.isRunning, !peers[peer].pacing.isCopying(at: step.now) {
+            entries.zone = zone
+        }
         round.buckets.removeLast(entries.buckets.count)
+        // The request waits at the peer behind those of other nodes.
+        let flight = call(peer, .entries(entries), extraTime: 4 * settings.callTimeout, in: &step)
         round.pages.append(
             SyncRound.Page(
-                flight: call(peer, .entries(entries), in: &step), buckets: entries.buckets,
+                flight: flight, buckets: entries.buckets,
                 size: entries.buckets.reduce(0) { $0 + records.registry.keyBytes(in: $1) }))
     }
 

@@ -73,6 +73,17 @@ struct Cluster {
 
     func address(of peer: PeerIndex) -> String { peers[peer.index].address }
     func gaps(of peer: PeerIndex) -> Gaps { peers[peer.index].gaps }
+    func hasHistory(_ peer: PeerIndex) -> Bool { peers[peer.index].outlook?.lacksHistory == false }
+
+    var reachesNodeOfThisProject: Bool { peers.contains { $0.isReachable && $0.node != nil } }
+
+    var hasMetAll: Bool { peers.allSatisfy { $0.lastAnswered != nil } }
+
+    /// Whether nodes of this project are reachable, and all run a release before 1.5.
+    var reachesOnlyEarlierReleases: Bool {
+        reachesNodeOfThisProject
+            && !peers.contains { $0.isReachable && $0.capabilities.contains(.summary) }
+    }
 
     /// What any peer lacks.
     var gaps: Gaps { peers.reduce([]) { $0.union($1.gaps) } }
@@ -116,6 +127,9 @@ struct Cluster {
 
     /// Whether a peer may be unable to read the newer kinds of checks, also one not heard yet.
     var needsCheckStandIns: Bool { others.contains { !peers[$0].capabilities.contains(.witness) } }
+
+    /// False if every peer is known to be a bilibili node.
+    var mayHaveOwnPeer: Bool { others.contains { !peers[$0].gaps.contains(.exchange) } }
 
     var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
 

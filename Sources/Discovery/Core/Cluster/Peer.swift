@@ -55,6 +55,7 @@ struct Peer {
         let isStuttering: Bool
         /// The zones between which and the peer many records are still on their way.
         let backlogZones: [String]
+        let lacksHistory: Bool
     }
 
     /// Identifies the peer. Numbers are never used again.

@@ -19,6 +19,8 @@ struct RepairPacing {
     /// The digests of all buckets are 32 kB, so no flapping link may fetch them again and again.
     var notBefore = Instant.min
 
+    var hasFinishedRound: Bool { copy == .over }
+
     /// When the copy counts as stalled; nil if none runs.
     func copyDeadline(at now: Instant) -> Instant? {
         if case .running(let deadline) = copy, deadline > now { deadline } else { nil }

@@ -7,9 +7,14 @@ struct Resends {
     var buckets = BitSet()
     /// Finds the open ports and the heartbeats of TTL checks, for a peer that has started.
     var sweep = Sweep()
+    /// The deregistered permanent instances, which go once to each process that lacks them.
+    var tombstones = Queue<InstanceKey>()
+    var tombstonesFor: NodeID?
 
     @inline(__always)
     var count: Int { records.count + verdicts.count }
+    @inline(__always)
+    var hasRecords: Bool { count > 0 || !tombstones.isEmpty }
     @inline(__always)
     var isGathering: Bool { !buckets.isEmpty || sweep.isRunning }
 

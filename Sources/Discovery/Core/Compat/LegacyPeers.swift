@@ -135,6 +135,11 @@ struct LegacyPeers {
         return slots
     }
 
+    func criticalInstancesOfEmptyApps(_ registry: Registry) -> [Slot] {
+        emptyApps.map { Int($0) }.sorted().flatMap { registry.apps[$0].zones.flatMap(\.members) }
+            .filter(\.instance.isCritical).map(\.slot)
+    }
+
     /// Whether a record from a Go node has to be overruled: that node knows of no order.
     static func needsOverruling(_ instance: Instance) -> Bool {
         instance.isWithdrawn && instance.ownStatus == .up

@@ -45,7 +45,8 @@ struct ConsumerTable {
                 report.isUnverified ? .unverified : isKnown ? .knownApp : .unknownApp
             let isTaken = put(
                 Entry(
-                    consumer: consumer, lastRead: now, weightUse: report.weightUse, pool: pool,
+                    consumer: consumer, lastRead: now, weightUse: report.weightUse,
+                    zone: report.zone, pool: pool,
                     source: report.source))
             sweep(isTaken ? 4 : 32, at: now)
         }
@@ -57,6 +58,7 @@ struct ConsumerTable {
             let weightUse = max(entries[place]?.weightUse ?? .ignored, entry.weightUse)
             entries[place]?.lastRead = entry.lastRead
             entries[place]?.weightUse = weightUse
+            entries[place]?.zone = entry.zone
             // An app that has got its first instance moves its consumers to the larger quota.
             guard entries[place]?.pool == .unknownApp, entry.pool == .knownApp, hasRoom(for: entry)
             else { return true }
@@ -166,7 +168,9 @@ struct ConsumerTable {
                 if page.rows.count == ConsumerPage.rowsMax { return page.isTruncated = true }
                 let lastRead = now.wall - (now.monotonic - entry.lastRead)
                 page.rows.append(
-                    ConsumerPage.Row(entry.consumer, lastRead: lastRead, weightUse: entry.weightUse)
+                    ConsumerPage.Row(
+                        entry.consumer, lastRead: lastRead, weightUse: entry.weightUse,
+                        zone: entry.zone)
                 )
             }
         }

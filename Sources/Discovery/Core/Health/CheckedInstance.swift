@@ -27,6 +27,8 @@ struct CheckedInstance {
     var removeAfter: TimeSpan?
     /// As in `Instance`.
     var upSince = WallTime(0)
+    /// When this node has learned of the last registration.
+    var registered: Instant
     var firstAddress: [UInt8] = []
     var source = Source.unknown
     var headers: [CheckHeader] = []
@@ -50,6 +52,7 @@ struct CheckedInstance {
 
     init(slot: Slot, key: InstanceKey, checks: [Check], at now: Instant) {
         (self.slot, self.key, self.checks, created) = (slot, key, checks, now)
+        registered = now
         zone = Roster.zone(key.packed.span.extracting(key.zone.range))
         signature = checks.reduce(0) { sum, check in
             let target = Array("\(check.kind.rawValue) \(check.authority)\(check.path)".utf8)

@@ -101,12 +101,13 @@ extension HealthMonitor {
 
     mutating func hasInquiries(for peer: String) -> Bool { indirect.hasInquiries(for: peer) }
 
-    /// One step weighs all testimonies of a response, so a message has a step's budget.
+    /// One step weighs all testimonies of a response, so a message has a step's budget. A smaller
+    /// budget would put off recoveries, because a peer gets only one message per round trip.
     mutating func nextInquiries(
         to peer: String, bytesMax: Int, _ heartbeats: Heartbeats, at now: Instant
     ) -> [Inquiry]? {
         let view = view(heartbeats, at: now)
-        let limits = (bytesMax, 2 * reviewsPerStep)
+        let limits = (bytesMax, visitsPerStep)
         return indirect.nextInquiries(to: peer, table, limits, view) { [direct, table] in
             direct.alarms(about: $0, table[$0], view)
         }
@@ -142,6 +143,10 @@ extension HealthMonitor {
                 indirect.lastDisturbance(index, entry, view) + IndirectChecker.reconnectionTime
             reporting(on: index, at: now) {
                 $0.confirmReport(of: index, by: round, mayGiveUp: now > wait, heartbeats, in: &step)
+            }
+            // A node of another zone does not say when its new run has ended.
+            if round.awaitsNewRuns {
+                indirect.planRound(of: index, at: now + TimeSpan.second, now: now)
             }
         }
         reviewTimeout(of: index, round.findings, heartbeats, in: &step)

@@ -95,9 +95,10 @@ extension HealthMonitor {
         _ page: ConclusionPage, from peer: String, _ registry: Registry, _ heartbeats: Heartbeats,
         at now: Instant
     ) {
-        guard let follower = followers.firstIndex(where: { $0.source?.address == peer }) else {
-            return
-        }
+        // A follower that has not asked yet has replaced the follower that the page is for.
+        guard let follower = followers.firstIndex(where: { $0.source?.address == peer }),
+            followers[follower].asked > .min
+        else { return }
         let (zone, asked) = (followers[follower].zone, followers[follower].asked)
         let (digest, countMax) = (roster.digest(of: zone), registry.instanceCount + 65_536)
         if followers[follower].take(page, panel: digest, countMax: countMax, at: now) {

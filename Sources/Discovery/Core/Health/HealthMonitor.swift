@@ -13,6 +13,8 @@ struct HealthMonitor {
     private static let rosterDelay = 100 * TimeSpan.millisecond
     /// An older report was delayed by a partition, and may be outdated.
     private static let timelyAgeMax = 2 * TimeSpan.second
+    /// A report's age leaves out the time in transit, which only the clocks show. They may differ.
+    private static let timelyClockAgeMax = 5 * TimeSpan.second
     private static let suspicionBytes = 800
 
     /// How long a time-out has to last before it removes an instance.
@@ -74,7 +76,6 @@ struct HealthMonitor {
     }
     var declaredBytes: Int { table.declaredBytes }
     var slots: [Slot] { table.entries.compactMap { $0?.slot } }
-    var hiddenKeys: [InstanceKey] { table.hiddenIndices.map { table[$0].key } }
 
     /// Leaves out `nextCount`, which can be due without any check.
     var nextDue: Instant? {
@@ -167,7 +168,7 @@ struct HealthMonitor {
             table.restartTimeout(of: index, in: &step)
         }
         guard isNewProcess else { return }
-        table.update(index) { $0.failingSince = now }
+        table.update(index) { ($0.failingSince, $0.registered) = (now, now) }
         if !direct[index].isEmpty, table[index].state != .passing {
             direct.start(index, table[index], due: now, now: now)
         }
@@ -364,7 +365,9 @@ struct HealthMonitor {
         let age = step.aged(state.healthAge)
         table.hold(.init(health: health, reported: now - age), for: index)
         let movesTraffic = (health.state == .critical) != (entry.acceptedState == .critical)
-        if movesTraffic, age > Self.timelyAgeMax, !isTrusted {
+        let isLate =
+            age > Self.timelyAgeMax || health.since.time < step.wall - Self.timelyClockAgeMax
+        if movesTraffic, isLate, !isTrusted {
             indirect.recheck(index, at: now)
         } else {
             reporting(on: index, at: now) { $0.acceptLatest(of: index, in: &step) }

@@ -29,6 +29,9 @@ struct IndirectChecker {
         /// Whether all nodes have spoken of runs after the last `recheck`.
         var isAllNew: Bool { isComplete && statements.allSatisfy { $0.isRecent(since: notBefore) } }
 
+        /// Whether all nodes have spoken, none of a time-out, but some only of earlier runs.
+        var awaitsNewRuns: Bool { isComplete && !isAllNew && !findings.contains(.silent) }
+
         /// What the probes after the last `recheck` say together.
         func newFinding(of checks: [Check]) -> Finding {
             let new = statements.filter { $0.isRecent(since: notBefore) }

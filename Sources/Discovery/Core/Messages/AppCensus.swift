@@ -27,6 +27,8 @@ struct ConsumerEntry: Sendable {
     let consumer: Consumer
     var lastRead: Instant
     var weightUse: WeightUse
+    /// See `ReadReport.zone`.
+    var zone = ""
     let pool: Pool
     /// See `ReadReport.source`.
     let source: UInt64

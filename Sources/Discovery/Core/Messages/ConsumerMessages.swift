@@ -21,6 +21,8 @@ package struct ReadReport: Sendable {
     /// Whether the address may be forged, as that of a datagram may.
     package var isUnverified: Bool
     package var weightUse = WeightUse.unknown
+    /// The only zone that the request has asked for; empty: all.
+    package var zone = ""
 
     package init(_ consumers: [Consumer], source: UInt64, isUnverified: Bool = false) {
         (self.consumers, self.source, self.isUnverified) = (consumers, source, isUnverified)
@@ -58,9 +60,16 @@ package struct ConsumerPage: Equatable, Sendable {
         /// Up to a minute early.
         package var lastRead: WallTime
         package var weightUse: WeightUse
+        /// The `ReadReport.zone` of the last read.
+        package var zone: String
 
-        package init(_ consumer: Consumer, lastRead: WallTime, weightUse: WeightUse = .unknown) {
-            (self.consumer, self.lastRead, self.weightUse) = (consumer, lastRead, weightUse)
+        package init(
+            _ consumer: Consumer, lastRead: WallTime, weightUse: WeightUse = .unknown,
+            zone: String = ""
+        ) {
+            (self.consumer, self.lastRead, self.weightUse, self.zone) = (
+                consumer, lastRead, weightUse, zone
+            )
         }
     }
 
@@ -83,6 +92,7 @@ package struct ConsumerReport: Sendable {
         /// The address of the node that has served the last read.
         package var node: String
         package var weightUse: WeightUse
+        package let zone: String
         /// The only app with an instance of the consumer's name, or else of its address.
         package var caller: AppKey?
     }
@@ -114,7 +124,7 @@ package struct ConsumerReport: Sendable {
                 if known?.lastRead ?? .min < row.lastRead {
                     latest[row.consumer] = Row(
                         consumer: row.consumer, lastRead: row.lastRead, node: node,
-                        weightUse: row.weightUse)
+                        weightUse: row.weightUse, zone: row.zone)
                 }
                 latest[row.consumer]?.weightUse = max(row.weightUse, known?.weightUse ?? .ignored)
             }

@@ -65,6 +65,8 @@ package enum Note: Sendable {
     /// The start has taken so many instances from the store, which was last written `away`
     /// ago.
     case restored(instances: Int, away: TimeSpan)
+    /// No peer has responded, so the node has loaded a store that peers might have refused.
+    case restoredUnconfirmed(Transaction.Refusal)
     /// The start is over, and `nodes` of the configured nodes are reachable.
     case joined(nodes: Int, of: Int, instances: Int)
     /// Another node responded for the first time.

@@ -113,6 +113,14 @@ package struct ChangesReply: Equatable, Sendable {
     package var isStuttering = false
     /// The zones that the responder has many records for, or copies the registry from.
     package var backlogZones: [String] = []
+    /// See `Removals.forgottenUntil`. Nil before release 1.5.
+    package var forgottenUntil: RecordVersion?
+    /// See `Restoration.formerName`. Only in the response to a ping.
+    package var formerName: String?
+    /// Whether the responder may lack what the cluster has stored; see `Node.hasHistory`.
+    package var lacksHistory = false
+    /// Whether the responder has loaded no store, and so knows no removal from before its start.
+    package var lacksRemovals = false
 
     package init() {}
 }
@@ -135,8 +143,11 @@ package struct Entries: Equatable, Sendable {
     package var buckets: [UInt16]
     /// All instances in `buckets`.
     package var instances: [Entry]
+    /// The sender's zone, if the receiver's `ActionGate` applies. A copy needs all actions at once.
+    package var zone: String?
 
-    package init(buckets: [UInt16] = [], instances: [Entry] = []) {
+    package init(buckets: [UInt16] = [], instances: [Entry] = [], zone: String? = nil) {
+        self.zone = zone
         self.buckets = buckets
         self.instances = instances
     }

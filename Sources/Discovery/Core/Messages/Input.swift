@@ -86,7 +86,10 @@ package enum Input: Sendable {
     indirect case reconfigured(NodeSettings)
     /// What the node's store holds; nil if that is nothing. Before `started`, unless the store
     /// could not be read then. In that case it writes nothing until it has sent this.
+    /// A large store comes in parts; see `Transaction.isContinued`.
     indirect case restored(Transaction?)
+    /// Whether the store lacks records that it once had. Such a node is no peer's full copy.
+    case storeLost(Bool)
     /// The store has synced the last `Effect.save`. `isEmpty`: it had to begin with a new file.
     /// `pause`: how long it would like to rest.
     case saved(isEmpty: Bool, pause: TimeSpan = .zero)
@@ -105,7 +108,7 @@ extension Input {
     var comesAfterWrites: Bool {
         switch self {
         case .requested(_, .query), .requested(_, .drains), .requested(_, .inspect),
-            .requested(_, .orders), .clientLeft:
+            .requested(_, .orders), .requested(_, .examine), .clientLeft:
             true
         default: false
         }

@@ -5,8 +5,8 @@ package enum Lookup: Sendable {
     case app([AppKey])
     /// The same for one app, with its instances.
     case instances(of: AppKey)
-    /// The instance with this hostname, in whatever zone.
-    case host(AppKey, hostname: [UInt8])
+    /// The instance with this hostname, in whatever zone. `zone`: where a new one would like to be.
+    case host(AppKey, hostname: [UInt8], zone: String? = nil)
     case id(IDQuery)
     /// The services and the records of a `MachineRecords`, in all zones.
     case machine([UInt8], env: [UInt8])
@@ -72,7 +72,7 @@ package struct LookupResult: Sendable {
     /// Whether the machine has further services with the ID in the node's zone.
     package var hasSiblings = false
     /// For a hostname that was not found: its keys in all zones. The first is the one to register:
-    /// that for which an order holds, or else that in the node's zone.
+    /// that for which an order holds, or else that in the wanted zone, or else in the node's zone.
     package var absentKeys: [InstanceKey] = []
     /// For a heartbeat of nobody in particular: the machine's services with the ID in other apps.
     package var namesakes: [Instance] = []

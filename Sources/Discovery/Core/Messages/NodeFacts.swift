@@ -10,6 +10,7 @@ package struct NodeFacts: Sendable {
     /// Only the apps that fail open or have no serving instance.
     package let apps: AppCensus
     package let rules: TrafficListing
+    package let stranded: [Census.Stranded]
     /// Whether the caller may learn of an app.
     package var isReadable: @Sendable (AppKey) -> Bool = { _ in true }
 }

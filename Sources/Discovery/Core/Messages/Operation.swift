@@ -23,6 +23,7 @@ package enum Operation: Sendable {
     /// What has happened in the cluster, in pages.
     indirect case events(FeedQuery)
     indirect case consumers(ConsumerQuery)
+    indirect case examine(Examination)
     /// The state of the node, for an operator. `app`: one app in detail. `listsApps`: all of `env`.
     case inspect(env: [UInt8], app: AppKey? = nil, listsApps: Bool = false)
     /// A message from another node of this project. Go nodes never send one.
@@ -30,7 +31,7 @@ package enum Operation: Sendable {
 
     package enum Kind: Sendable {
         case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange
-        case steer, orders, events, consumers, status
+        case steer, orders, events, consumers, status, examine
     }
 
     package var kind: Kind {
@@ -49,6 +50,7 @@ package enum Operation: Sendable {
         case .why: .why
         case .events: .events
         case .consumers: .consumers
+        case .examine: .examine
         case .inspect: .inspect
         case .exchange: .exchange
         }
@@ -77,6 +79,7 @@ package enum Operation: Sendable {
         case .why(let query): return [query.app]
         case .events(let query): return query.filter.app.map { [$0] } ?? []
         case .consumers(let query): return [query.app]
+        case .examine(let examination): return [examination.app]
         case .inspect(_, let app, _), .orders(let app): return app.map { [$0] } ?? []
         case .nodes, .drains, .status, .exchange: return []
         }

@@ -25,6 +25,7 @@ package enum Outcome: Sendable {
     /// The view has all instances, among which the apps of the consumers are found.
     indirect case consumers(ConsumerReport, RegistryView)
     indirect case status(NodeFacts)
+    indirect case examined(Examination.Result)
     indirect case inspection(Inspection, EnvView?)
     /// The response to another node, in the version of its request.
     indirect case exchanged(ExchangeReply, ExchangeVersion = .v1)

@@ -63,6 +63,8 @@ package struct Query: Sendable {
             /// The client has its list from this process. All that has left it since was removed
             /// here, so even a node that may lack instances reports that it is empty.
             package static var hasOwnList: Options { Options(rawValue: 32) }
+            /// The restart of an instance ends the wait too, although the timestamp stays the same.
+            package static var endsAtRestart: Options { Options(rawValue: 64) }
         }
 
         /// `NodeSettings.pollHold` is the limit.
@@ -90,6 +92,9 @@ package struct Query: Sendable {
     package var isOfOwnApps = false
     /// With `isOfOwnApps`: a node that is not ready gives what it has, so that it can be filled.
     package var acceptsPartial = false
+    /// For a catalog: a provider looks whether it has to register. A refusal would keep the
+    /// provider away, so a node that is not ready gives what it has.
+    package var isOfProvider = false
     /// Only for a `ReadReport`.
     package var weightUse = WeightUse.unknown
 

@@ -16,6 +16,10 @@ package struct Transaction: Sendable {
             self.heard = heard
         }
 
+        package var isPermanentInstance: Bool {
+            record?.state.map { Declarations($0.content).lifetime == .permanent } ?? false
+        }
+
         /// The row of a record when this machine's clock shows `time`.
         init(_ record: Record, at time: WallTime, overdueAfter: TimeSpan) {
             let isInTime =
@@ -25,6 +29,32 @@ package struct Transaction: Sendable {
             record.silence = .zero
             self.init(key: record.key, record: record, heard: isInTime ? nil : heard)
         }
+    }
+
+    /// Whose store this is, and how far back it can be trusted.
+    package struct Label: Equatable, Sendable {
+        /// Empty: the cluster has no name.
+        package var cluster: String
+        /// The time of a store that was loaded without a peer's consent, until the node has caught
+        /// up with a peer. Until then `cluster` stays that store's too, so the next start asks
+        /// again.
+        package var unconfirmedSince: WallTime?
+        /// The node's env, or its former env for as long as instances are stranded there.
+        package var env: String
+        /// See `Removals.forgottenUntil`.
+        package var forgottenUntil: RecordVersion
+
+        package init(cluster: String, env: String, forgottenUntil: RecordVersion) {
+            (self.cluster, self.env, self.forgottenUntil) = (cluster, env, forgottenUntil)
+        }
+    }
+
+    /// Why a node does not merge its store into the running cluster.
+    package enum Refusal: String, Sendable {
+        /// The peers have forgotten a removal that the store has missed.
+        case outdated
+        /// The store is of a cluster with another name.
+        case foreign
     }
 
     /// This machine's clock. The next start sees from it how long the node was
@@ -38,6 +68,24 @@ package struct Transaction: Sendable {
     package var events: [Event] = []
     /// Whether the store forgets everything else first, events too, because it has missed changes.
     package var startsOver: Bool
+    /// Nil in a backup, and in a store that a release before 1.5 has written last.
+    package var label: Label?
+
+    // MARK: From the node
+
+    /// The store keeps its present file under another name, and begins a new one.
+    package var refusal: Refusal?
+    /// Whether further transactions belong to the last one that has started over.
+    package var isRefilling = false
+    /// Whether a peer with the cluster's history has sent the node everything since its start.
+    package var isCaughtUp = false
+
+    // MARK: From the store
+
+    /// Whether further rows follow. Rules are in the first part, and removals in the last.
+    package var isContinued = false
+    /// Whether an operator has restored these records, and so wants them whatever their age.
+    package var isRestoredBackup = false
 
     package init(time: WallTime, rows: [Row] = [], startsOver: Bool = false) {
         self.time = time

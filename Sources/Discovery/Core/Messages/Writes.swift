@@ -34,6 +34,8 @@ package struct Registration: Sendable {
     package var keepsExpiredTTL = false
     /// Whether the instance's own process has sent this, although the instance is permanent.
     package var isFromProcess = false
+    /// Whether this changes only what differs from the present instance; see `Node.asEdit`.
+    package var isEdit = false
     /// Set if this only amends the instance in that version, which keeps the source and the time
     /// of its register. Refused if the instance has changed since.
     package var basis: RecordVersion?

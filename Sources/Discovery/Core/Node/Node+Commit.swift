@@ -34,6 +34,9 @@ extension Node {
     }
 
     mutating func commit(_ change: Change, to slot: Slot, in step: inout Step) {
+        if case .check(_, isHidden: false, _) = change, registry[slot].isHidden {
+            updateExclusion(ofUnlisted: slot, in: &step)
+        }
         let (old, app) = (registry[slot], registry.app(of: slot))
         var draft = old.draft
         var renewed: WallTime?
@@ -120,12 +123,6 @@ extension Node {
             } else {
                 publish(app, version: step.version, in: &step)
                 if new.isHidden { watches.prune(app, &registry) }
-                // Reviews pass hidden instances by.
-                if old.isHidden, !new.isHidden,
-                    new.exclusion != registry.exclusion(of: new.key, new.content, in: app)
-                {
-                    reviews.addUrgent(app)
-                }
             }
             if old.projection.isOut
                 || LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
@@ -138,6 +135,9 @@ extension Node {
         case .machine where new.contentHash != old.contentHash,
             .write where new.contentHash != old.contentHash:
             publish(app, version: step.version, in: &step)
+        case .write where new.mayHaveRestarted(since: old):
+            registry.dropViews(app)
+            watches.noteRestart(in: app, at: step.now)
         case .write, .version, .redated, .machine, .liveness, .start:
             registry.dropViews(app)
         }
@@ -229,6 +229,13 @@ extension Node {
         if hasHealthWork { reissueCritical(in: app, in: &step) }
         noteTrafficChange(of: app, at: step.now)
         noteChange(of: app)
+    }
+
+    /// Reviews pass unlisted instances by, so one gets its exclusion before it is listed again.
+    private mutating func updateExclusion(ofUnlisted slot: Slot, in step: inout Step) {
+        let held = registry[slot]
+        let rule = registry.exclusion(of: held.key, held.content, in: registry.app(of: slot))
+        if rule != held.exclusion { commit(.exclusion(rule), to: slot, in: &step) }
     }
 
     /// The members of the cluster are the instances of one app.

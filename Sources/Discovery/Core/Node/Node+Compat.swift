@@ -12,6 +12,21 @@ extension Node {
     /// Called when a write from a peer without the exchange has been taken.
     mutating func overruleLegacyWrite(of key: InstanceKey, in step: inout Step) {
         if let slot = registry.find(key) { overrule(slot, in: &step) }
+        if key.isOfNode { reissueLastInstances(in: &step) }
+    }
+
+    /// A bilibili node registers itself when it has copied `fetch/all`. That shows an app's last
+    /// instances as out of traffic, which such a node must not hold; see `LegacyPeers`.
+    private mutating func reissueLastInstances(in step: inout Step) {
+        for slot in legacy.criticalInstancesOfEmptyApps(registry) {
+            commit(.reissue(for: .health), to: slot, in: &step)
+        }
+        for drain in registry.traffic.rules.drains {
+            guard let slot = registry.find(drain.record.key.instance), registry[slot].isDrained,
+                registry.upCount(beside: slot) == 0
+            else { continue }
+            commit(.reissue(for: .exchange), to: slot, in: &step)
+        }
     }
 
     private mutating func overrule(_ slot: Slot, in step: inout Step) {

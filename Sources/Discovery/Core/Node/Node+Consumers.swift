@@ -5,14 +5,16 @@ extension Node {
 
     package var consumerCount: Int { consumers.count }
 
-    /// `onlyTroubled`: leaves out the apps that have a serving instance and do not fail open.
+    /// `onlyTroubled`: only the apps that have no serving instance, fail open, or mostly fail.
     package func appCensus(at now: Instant, onlyTroubled: Bool = false) -> AppCensus {
         var apps = emptiedApps.all(at: now).map { AppFigures(app: $0, states: StateCounts()) }
         if !onlyTroubled { apps.reserveCapacity(apps.count + registry.appCount) }
         for index in registry.apps.indices where registry.apps[index].states.total > 0 {
             let (key, states) = (registry.apps[index].key, registry.apps[index].states)
             let isFailingOpen = states[.serving] < states.total && checks.isFailingOpen(key)
-            if onlyTroubled, states[.serving] > 0, !isFailingOpen { continue }
+            if onlyTroubled, states[.serving] > 0, !isFailingOpen, !states.isMostlyFailed {
+                continue
+            }
             if MachineRecords.isRecord(key.packed.span) { continue }
             apps.append(AppFigures(app: key, states: states, isFailingOpen: isFailingOpen))
         }

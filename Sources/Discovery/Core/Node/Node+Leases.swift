@@ -44,7 +44,8 @@ extension Node {
         if known >= settings.overdueAfter || leases.isOverdue(slot)
             || leases.isPermanent(slot) && registry[slot].key.isOfMachine
         {
-            registry.markUnsaved(slot)
+            let isInTime = age < min(settings.overdueAfter, leases.overdueAfter(of: slot))
+            if !store.noteHeartbeat(of: slot, isInTime: isInTime) { registry.markUnsaved(slot) }
         }
         leases.renew(slot, at: step.now - age, isHere: sender.isClient)
         noteSignOfLife(of: slot, in: &step)
@@ -101,7 +102,9 @@ extension Node {
         noteHorizons(at: now)
         leases.check(at: now, notes: &step.effects)
         // A start must not take these for alive.
-        for slot in leases.newlyQuiet + leases.newlyOverdue { registry.markUnsaved(slot) }
+        for slot in leases.newlyQuiet + leases.newlyOverdue where !store.presumesAlive(slot) {
+            registry.markUnsaved(slot)
+        }
         if leases.newlyOverdue.isEmpty { return }
         cluster.queryRenewals(of: leases.newlyOverdue, registry, at: now)
         for slot in leases.newlyOverdue {

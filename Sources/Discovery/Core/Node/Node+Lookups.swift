@@ -24,14 +24,14 @@ extension Node {
         case .instances(let key):
             result.app = registry.spelling(of: key, admits: admits)
             result.instances = result.app.flatMap { held($0)?.instances } ?? []
-        case .host(let app, let hostname):
+        case .host(let app, let hostname, let zone):
             slots = registry.slots(of: hostname, in: app)
             if slots.isEmpty, isForRenewal,
                 let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)
             {
                 noteUnknown(key.packed.span, at: pauses.lastStep)
             } else if slots.isEmpty {
-                result.absentKeys = absentKeys(of: hostname, in: app)
+                result.absentKeys = absentKeys(of: hostname, in: app, preferring: zone)
             }
         case .machine(let name, let env):
             result.zones = cluster.zones
@@ -61,9 +61,12 @@ extension Node {
         return instances
     }
 
-    private mutating func absentKeys(of hostname: [UInt8], in app: AppKey) -> [InstanceKey] {
+    private mutating func absentKeys(
+        of hostname: [UInt8], in app: AppKey, preferring preferred: String?
+    ) -> [InstanceKey] {
         var keys: [InstanceKey] = []
-        for zone in cluster.zones {
+        let zones = cluster.zones
+        for zone in zones.filter({ $0 == preferred }) + zones.filter({ $0 != preferred }) {
             guard let key = InstanceKey(app, zone: Array(zone.utf8), hostname: hostname) else {
                 continue
             }

@@ -216,9 +216,19 @@ extension Node {
             if let merged = reinstate(record, in: &step) { return merged }
             spec = settings.spec(of: record.key, state)
         }
-        guard let rejection = put(record, state, spec, in: &step) else { return .taken }
-        if case .refused(.overloaded, let message) = rejection { step.log(.limitReached(message)) }
-        return .refused(rejection)
+        if let rejection = put(record, state, spec, in: &step) {
+            if case .refused(.overloaded, let message) = rejection {
+                step.log(.limitReached(message))
+            }
+            return .refused(rejection)
+        }
+        // The peers have ignored the heartbeats that this node sent with its older version.
+        if let slot, leases.heartbeats[slot].isHere,
+            leases.heartbeats.age(of: slot, at: step.now) < record.silence
+        {
+            cluster.replicateRenewal(of: slot, at: step.now)
+        }
+        return .taken
     }
 
     /// Turns a cancel by ID that came after the record's register into a cancel of its key.

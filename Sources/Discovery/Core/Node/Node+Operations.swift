@@ -20,6 +20,9 @@ extension Node {
         case .steer(let request): queue(request, for: id, of: batch, in: &step)
         case .orders(let app):
             step.respond(to: id, .orders(trafficRules(of: app, at: step.moment)))
+        case .examine(let examination):
+            let outcome = examine(examination, in: step)
+            step.respond(to: id, outcome)
         case .query(let query):
             guard let outcome = watches.run(query, id, batch, &registry, in: &step) else { return }
             step.respond(to: id, outcome)
@@ -57,7 +60,7 @@ extension Node {
         case .compare(let digest, let rules, let groups):
             let isComplete =
                 !watches.readiness.isProtected && watches.readiness.isComplete(at: step.now)
-                && !pauses.isJustOver(at: step.now)
+                && !pauses.isJustOver(at: step.now) && !restoration.isStoreLost
             return records.compare(
                 with: digest, rules: rules, groups: groups, in: version, isComplete: isComplete)
         case .inquiries(let inquiries): return .testimonies(testify(inquiries, in: &step))
@@ -82,9 +85,14 @@ extension Node {
         }
         cost = 0
         while cost < Backlogs.bytesPerStep, let (id, request, _) = backlogs.entries.next() {
-            let differences = records.differences(
+            var differences = records.differences(
                 from: request.entries, bytesMax: settings.cluster.replyBytesMax,
                 withEvictions: !pauses.isJustOver(at: step.now), at: step.now)
+            if let zone = request.entries.zone {
+                differences.records.removeAll {
+                    cluster.divert($0.key, for: zone, registry, at: step.now)
+                }
+            }
             step.respond(to: id, .exchanged(.entries(differences), request.version))
             cost += request.entries.instances.count * Backlogs.bytesPerLookUp
             cost += differences.records.reduce(0) { $0 + $1.sizeEstimate }

@@ -5,7 +5,9 @@ extension Node {
         if let slot { return registry.orderLog(of: slot) }
         var log = removals.cancelVersion(of: key, at: now).map(OrderLog.init) ?? OrderLog()
         if let last = removals.lastRecord(of: key, at: now), let state = last.state {
-            log.merge(OrderLog(state, version: last.version, known: OrderLog()))
+            var kept = OrderLog(state, version: last.version, known: OrderLog())
+            kept.dropOwnOverride(of: state.content)
+            log.merge(kept)
         }
         return log
     }
@@ -47,6 +49,9 @@ extension Node {
         to record: inout Record, _ state: inout Record.State, _ slot: Slot?, at now: Instant
     ) -> Bool {
         var held = orderLog(of: record.key, slot, at: now)
+        if let slot, registry[slot].upSince != state.upSince {
+            held.dropOwnOverride(of: registry[slot].content)
+        }
         let isMarked = state.content.hasReservedKey
         if slot == nil, isMarked, let cancel = cancelByID(of: record.key, state.content, at: now) {
             held.merge(OrderLog(cancelled: cancel.version))
@@ -71,7 +76,9 @@ extension Node {
     /// Takes the later orders of an older record.
     mutating func takeOrders(of older: Record, for slot: Slot, in step: inout Step) {
         guard let state = older.state, state.orderVersions?.isEmpty == false else { return }
-        take(OrderLog(state, version: older.version, known: OrderLog()), for: slot, in: &step)
+        var log = OrderLog(state, version: older.version, known: OrderLog())
+        if state.upSince != registry[slot].upSince { log.dropOwnOverride(of: state.content) }
+        take(log, for: slot, in: &step)
     }
 
     /// Lets the orders and the drain of a service follow it to its new key. `registration`: the
@@ -138,5 +145,12 @@ extension Node {
         replace(slot, record, state, settings.spec(of: record.key, state), in: &step)
         step.log(.reinstated(registry[slot]))
         cluster.replicate([record.key], at: step.now)
+    }
+}
+
+extension OrderLog {
+    /// An override that an instance has set for itself is not passed on to a successor.
+    fileprivate mutating func dropOwnOverride(of content: InstanceContent) {
+        if content.hasOwnOverride { give(.override, nil, version: .zero) }
     }
 }

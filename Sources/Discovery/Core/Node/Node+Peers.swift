@@ -13,6 +13,14 @@ extension Node {
         }
         if cluster.finishBootstrap(instances: registry.instanceCount, in: &step) {
             watches.readiness.notePortOpen(at: step.now)
+            if !cluster.reachesNodeOfThisProject { restoration.isEstablished = true }
+            // Nodes of earlier releases send a copy no tombstones.
+            if !restoration.hasLoaded, cluster.reachesOnlyEarlierReleases {
+                removals.noteForgotten(until: step.version)
+            }
+        }
+        if !watches.readiness.isComplete(at: step.now) {
+            watches.readiness.isInStepWithPeers = cluster.isInStep
         }
         for peer in peers where cluster.isSyncDue(with: peer, at: step.now) {
             if cluster.isUnproven(peer), own.slot != nil {
@@ -59,13 +67,15 @@ extension Node {
     }
 
     private mutating func continueRound(with peer: PeerIndex, in step: inout Step) {
+        if store.isOn { queueChanges(at: step.now) }
         for _ in 0..<cluster.mergeBudget {
             guard let (record, isCatchUp) = cluster.nextRecord(from: peer) else { break }
             step.input.isCatchUp = isCatchUp
             let merged = merge(record, in: &step)
             if case .taken = merged { noteTaken(record.key, from: peer, in: &step) }
-            cluster.noteMerged(merged, record.key, from: peer, at: step.now)
+            cluster.noteMerged(merged, record.key, from: peer, registry, at: step.now)
         }
+        if store.isOn { queueChanges(areCopied: step.input.isCatchUp, at: step.now) }
         step.input.isCatchUp = false
         defer {
             watches.readiness.noteCopy(until: cluster.copyDeadline(at: step.now), at: step.now)
@@ -74,6 +84,7 @@ extension Node {
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
         watches.readiness.noteCaughtUp(in: &step)
+        if !cluster.gaps(of: peer).contains(.exchange) { noteCaughtUp(with: peer) }
         leases.stability.noteCaughtUp(at: step.now)
     }
 
@@ -91,6 +102,7 @@ extension Node {
             return
         }
         if takeForUpdate(reply, to: call, in: &step) { return }
+        if takeForRestoration(reply, to: call, in: &step) { return }
         if feed.awaits(call) { return feed.take(reply, to: call, &cluster, registry, in: &step) }
         if consumerQueries.awaits(call) {
             if let survey = consumerQueries.take(reply, to: call) { respond(to: survey) }
@@ -132,6 +144,10 @@ extension Node {
     private mutating func take(
         _ reply: ChangesReply, to sent: Changes, from peer: PeerIndex, in step: inout Step
     ) {
+        if let forgotten = reply.forgottenUntil {
+            removals.noteForgotten(until: min(forgotten, step.version))
+        }
+        if reply.lacksRemovals { cluster.sendTombstones(to: peer, removals) }
         for heard in reply.heard.prefix(sent.renewals.count)
         where Int(heard.renewal) < sent.renewals.count {
             let renewal = sent.renewals[Int(heard.renewal)]
@@ -159,10 +175,19 @@ extension Node {
         (reply.refused, reply.isStuttering) = (changes.unreadable, pauses.isStuttering)
         cluster.describeLinks(in: &reply, at: step.now)
         if !checks.isEmpty { reply.missed = cluster.missedAddresses }
+        if changes.records.isEmpty, changes.renewals.isEmpty {
+            reply.formerName = restoration.formerName
+        }
+        reply.forgottenUntil = forgottenUntil(in: step)
+        (reply.lacksHistory, reply.lacksRemovals) = (!hasHistory, !restoration.hasLoaded)
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.
         func sendBack(_ record: Record) {
             if size >= bytesMax { return }
+            if !changes.isSameZone, cluster.divertForOtherZones(record.key, registry, at: step.now)
+            {
+                return
+            }
             reply.newer.append(record)
             size += record.sizeEstimate
         }

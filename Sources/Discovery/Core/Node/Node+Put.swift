@@ -38,6 +38,11 @@ extension Node {
         let instance = registry[slot]
         // In the history, the return of an old registration comes after its eviction.
         let isReturning = removals.evictionVersion(of: key, at: step.now) ?? .min >= record.version
+        if spec.declared.lifetime != .permanent,
+            let cancel = removals.cancel(of: key, at: step.now), cancel.isLasting
+        {
+            noteEndOfPermanence(in: cancel.version)
+        }
         removals.forget(key)
         // An instance that starts in the future has the time of a clock that is ahead.
         let isAhead = state.upSince > step.wall + 2 * TimeSpan.second
@@ -53,7 +58,7 @@ extension Node {
         publish(app, version: record.version, in: &step)
         regrade(slot, in: &step)
         step.log(.added(instance))
-        step.logSlips(of: instance)
+        if !step.input.isCatchUp { step.logSlips(of: instance) }
         step.record(
             .registered, key, version: record.version, origin: record.origin,
             at: isReturning ? nil : state.registered)
@@ -80,6 +85,9 @@ extension Node {
         let hasNewChecks = before.checksToRun != declared.checksToRun
         if hasNewChecks || !openPorts.holds(slot) { checks.unwatchPort(of: slot, in: &step) }
         let ages = hasNewChecks ? leases.heartbeats.checkAges(of: slot, at: step.now) : []
+        if before.lifetime == .permanent, declared.lifetime != .permanent {
+            noteEndOfPermanence(in: record.version)
+        }
         if hasNewLease {
             let key = old.key
             leases.regrant(

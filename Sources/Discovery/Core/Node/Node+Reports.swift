@@ -60,6 +60,9 @@ extension Node {
 
     package var unsavedCount: Int { store.unsavedCount(slotCount: registry.slots.count) }
 
+    /// Whether the store lacks more than copies of a peer's records.
+    package var owesWritesToStore: Bool { store.owesWrites }
+
     package func countUnstored() -> Int { store.countUnstored(records) }
 
     package func savingLag(at now: Instant) -> TimeSpan { store.lag(at: now) }
@@ -118,7 +121,9 @@ extension Node {
             report: report(statistics, at: now), isCopying: isCopying,
             entries: cluster.nodes(ofAllZones: true),
             registered: held(watches.nodesAppKey)?.instances ?? [],
-            apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now))
+            apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now),
+            stranded: registry.census.stranded(
+                nodeZones: cluster.zones, formerEnv: restoration.formerEnv))
     }
 
     mutating func respond(to survey: EventSurvey, in step: inout Step) {
@@ -134,10 +139,8 @@ extension Node {
             return []
         }
         var zones = registry.apps[Int(app)].zones.map(\.name)
-        for key in registry.apps[Int(app)].hiddenCount > 0 ? checks.hiddenKeys : [] {
-            let zone = Array(key.packed[key.zone.range])
-            if key.app == query.app, !zones.contains(zone) { zones.append(zone) }
-        }
+        let unlisted = registry.apps[Int(app)].unlisted.keys.map { Array($0.packed[$0.zone.range]) }
+        zones += Set(unlisted).subtracting(zones).sorted { $0.precedes($1) }
         return zones.prefix(EventReport.rowsMax).compactMap { zone in
             guard let key = InstanceKey(query.app, zone: zone, hostname: query.hostname),
                 let slot = registry.find(key)

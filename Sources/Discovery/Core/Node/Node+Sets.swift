@@ -17,8 +17,10 @@ extension Node {
             }
             let changed = plans.compactMap { carryOut($0, request, in: &step) }
             if request.sender.isClient {
-                // The failure of a TTL check is no operator action.
-                if request.check == nil { holdBackWithdrawals(among: changed, at: step.now) }
+                for key in changed {
+                    cluster.noteUpdate(
+                        of: key, mayWait: request.check == nil, registry, at: step.now)
+                }
                 cluster.replicate(changed, as: .withdrawal, for: id, in: &step)
             } else {
                 cluster.replicate(changed, as: .withdrawal, from: request.sender, at: step.now)
@@ -26,13 +28,6 @@ extension Node {
             }
         }
         return cost
-    }
-
-    /// An update that takes an instance out waits for the earlier registrations of its app.
-    mutating func holdBackWithdrawals(among keys: [InstanceKey], at now: Instant) {
-        for key in keys where registry.instance(key)?.ownStatus == .waiting {
-            cluster.holdBack(key, at: now)
-        }
     }
 
     private enum Plans {

@@ -12,9 +12,18 @@ extension Node {
             // nothing.
             if case .taken = merged {
                 overruleLegacyWrite(of: record.key, in: &step)
+                if registration.sender == .ownZone {
+                    cluster.noteRegistration(of: record.key, at: step.now)
+                }
                 cluster.replicate([record.key], from: registration.sender, at: step.now)
             }
             return step.respond(to: id, .done)
+        }
+        var registration = registration
+        if registration.isEdit, let slot = registry.find(registration.key),
+            let rejection = asEdit(&registration, of: slot)
+        {
+            return step.respond(to: id, rejection)
         }
         if let rejection = putForClient(registration, in: &step) {
             return step.respond(to: id, rejection)
@@ -33,7 +42,7 @@ extension Node {
         if registration.basis == nil {
             cluster.noteRegistration(of: registration.key, at: step.now)
         } else {
-            holdBackWithdrawals(among: [registration.key], at: step.now)
+            cluster.noteUpdate(of: registration.key, registry, at: step.now)
         }
         cluster.replicate(keys, as: priority, for: id, in: &step)
     }
@@ -66,9 +75,8 @@ extension Node {
         // An instance that was evicted here may still be held by a peer.
         let version = step.nextVersion(
             after: old?.version, cancelled, removals.evictionVersion(of: key, at: step.now))
-        var state = Record.State(
-            content: mayDeclare ? withStandIns(registration.content) : registration.content,
-            status: registration.status, registered: step.wall, upSince: old?.upSince ?? step.wall)
+        var state = state(of: registration, at: step.wall)
+        state.upSince = old?.upSince ?? step.wall
         // After an empty start, most new instances are old processes that register again.
         if old == nil,
             watches.readiness.isProtected || watches.readiness.withholdsEmpty(at: step.now)
@@ -116,6 +124,17 @@ extension Node {
         return nil
     }
 
+    /// A client's registration as nodes keep it: without what a node has added to a list.
+    func state(of registration: Registration, at wall: WallTime) -> Record.State {
+        var state = Record.State(
+            content: registration.content, status: registration.status, registered: wall,
+            upSince: wall)
+        guard registration.content.hasReservedKey, settings.isHealthAware else { return state }
+        state.content = withStandIns(registration.content)
+        state.removeMarks()
+        return state
+    }
+
     /// The content of a client's write as all nodes of the cluster can read it.
     func withStandIns(_ content: InstanceContent) -> InstanceContent {
         guard content.hasReservedKey, cluster.needsCheckStandIns else { return content }
@@ -142,7 +161,6 @@ extension Node {
     private mutating func takeChecks(
         of registration: Registration, at stored: Slot?, into state: inout Record.State
     ) {
-        state.removeMarks()
         var source = Source(registration.channel, at: own.origin)
         if let stored, registration.basis != nil, checks.isChecked(stored) {
             source = checks.source(of: stored)

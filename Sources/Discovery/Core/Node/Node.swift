@@ -27,6 +27,7 @@ package struct Node {
     var cluster: Cluster
     var own: SelfRegistration
     var store: StoreQueue
+    var restoration = Restoration()
     var eventQueries = EventQueries()
     var feed: EventFeed
     var consumers: ConsumerTable
@@ -173,13 +174,15 @@ package struct Node {
         case .spareFiles(let count): checks.noteSpareFiles(count)
         case .checksAllowed(let rule): checks.allowChecks(rule)
         case .restored(let stored): restore(stored, in: &step)
+        case .storeLost(let isLost): restoration.isStoreLost = isLost
         case .saved(let isEmpty, let pause):
             let stored = store.saved(isEmpty: isEmpty, pause: pause, at: step.now)
             cluster.acknowledgeStored(stored, isEmpty: isEmpty, in: &step)
-        case .started: cluster.start(canServe: watches.readiness.hasRestoredAll, at: step.now)
+        case .started: start(at: step.now)
         case .announced(let address, let secure): announce(address, secure: secure, in: &step)
         case .stopping:
             leave(in: &step)
+            store.noteStop()
             watches.stop(&registry, in: &step)
             feed.refuseAll(Self.stopping, in: &step)
         }

@@ -31,6 +31,12 @@ struct StoreQueue {
     private var startsOver = false
     /// The first slot of the registry that is still to be written after a new beginning.
     private var nextSlot: Int?
+    /// Why the store's present file is to be set aside.
+    private var refusal: Transaction.Refusal?
+    /// The restored instances whose rows say that they renew in time. They are overdue only because
+    /// the node was away, so a row is written only if no heartbeat has come by `presumedUntil`.
+    private var presumedAlive = BitSet()
+    private var presumedUntil = Instant.max
     /// How many events have been handed to the store.
     private var eventCount = 0
     /// Since when something has been waiting without a break.
@@ -56,21 +62,69 @@ struct StoreQueue {
 
     /// With too many keys waiting, most are of instances that the node itself has forgotten, and it
     /// takes less to write everything anew.
-    mutating func append(changed keys: [InstanceKey], instanceCount: Int, at now: Instant) {
+    ///
+    /// `areCopied`: a peer has these records too, so they wait behind the writes of clients.
+    mutating func append(
+        changed keys: [InstanceKey], areCopied: Bool = false, instanceCount: Int, at now: Instant
+    ) {
         if startsOver || keys.isEmpty { return }
         behindSince = behindSince ?? now
-        append(contentsOf: keys, since: now)
+        append(contentsOf: keys, as: areCopied ? .repair : .registration, since: now)
         if keyCount > instanceCount + 2 * tombstonesMax { startOver() }
     }
 
-    private mutating func append(contentsOf keys: [InstanceKey], since: Instant) {
+    private mutating func append(
+        contentsOf keys: [InstanceKey], as priority: Outbox.Priority = .registration, since: Instant
+    ) {
         outbox.reserve(adding: keys.count)
-        for key in keys { append(key, since: since) }
+        for key in keys {
+            if key.isRule {
+                rules.append(key, since: since)
+            } else {
+                outbox.append(key, as: priority, since: since)
+            }
+        }
     }
 
     /// Forgets the waiting keys, because everything is written again. Operators go on waiting.
     mutating func startOver() {
         (startsOver, eventCount, outbox, nextSlot) = (true, 0, Outbox(), nil)
+    }
+
+    mutating func setAside(_ refusal: Transaction.Refusal) {
+        self.refusal = refusal
+        startOver()
+    }
+
+    /// A last transaction shows whether the store's file is still there.
+    mutating func noteStop() { (nextTime, presumedUntil) = (.min, .max) }
+
+    // MARK: After a start
+
+    mutating func presumeAlive(_ slot: Slot, at now: Instant) {
+        presumedAlive[Int(slot)] = true
+        presumedUntil = now.addingSaturated(overdueAfter)
+    }
+
+    func presumesAlive(_ slot: Slot) -> Bool { presumedAlive[Int(slot)] }
+
+    /// Returns whether the instance's row can stay as it is.
+    mutating func noteHeartbeat(of slot: Slot, isInTime: Bool) -> Bool {
+        guard presumesAlive(slot) else { return false }
+        if isInTime { presumedAlive[Int(slot)] = false }
+        return true
+    }
+
+    /// The next restored instance that has sent no heartbeat in time.
+    private mutating func popSilent(
+        of slots: [Registry.Entry], from start: inout Int, at now: Instant
+    ) -> Write? {
+        while now >= presumedUntil, let slot = presumedAlive.first(from: start) {
+            (presumedAlive[slot], start) = (false, slot)
+            guard let key = slots[slot].instance?.key else { continue }
+            return (key, Outbox.Write(since: now, priority: .repair))
+        }
+        return nil
     }
 
     /// Puts the stored events before those that have happened since the start.
@@ -87,31 +141,41 @@ struct StoreQueue {
     // MARK: Transactions
 
     /// When the store is handed the next transaction; nil while it writes. A pause of the store
-    /// ends in time to sync every change within 2 s.
+    /// ends in time to sync every change within 2 s. `isCopying`: the copy of the registry needs
+    /// the processor, so its records cut no pause short.
     @inline(__always)
-    func nextDue(eventCount: Int, isStopping: Bool) -> Instant? {
+    func nextDue(eventCount: Int, isStopping: Bool, isCopying: Bool = false) -> Instant? {
         if underWay != nil { return nil }
-        if isDone, self.eventCount == eventCount { return nextTime }
+        if isDone, self.eventCount == eventCount {
+            return presumedAlive.isEmpty ? nextTime : min(nextTime, max(pausedUntil, presumedUntil))
+        }
         if isStopping || startsOver || nextSlot != nil || !rules.isEmpty { return .min }
-        return min(pausedUntil, outbox.nextSince?.addingSaturated(Self.delayMax) ?? .max)
+        let since = isCopying ? outbox.nextSince(of: .registration) : outbox.nextSince
+        return min(pausedUntil, since?.addingSaturated(Self.delayMax) ?? .max)
     }
 
-    /// `time`: by this machine's clock, right or wrong, because the next start reads the same one.
+    /// `head`: a transaction without rows. Its time is by this machine's clock, right or wrong,
+    /// because the next start reads the same one.
     /// `holdsAll`: whether the node knows enough for a start to respond from.
     mutating func save(
-        _ records: RecordSource, time: WallTime, holdsAll: Bool, in step: inout Step
+        _ records: RecordSource, head: Transaction, holdsAll: Bool, in step: inout Step
     ) {
-        let now = step.now
-        var transaction = Transaction(time: time, startsOver: startsOver)
+        let (now, time, slots) = (step.now, head.time, records.registry.slots)
+        var transaction = head
+        (transaction.startsOver, transaction.refusal) = (startsOver, refusal.take())
         if exchange(&startsOver, with: false) {
             nextSlot = 0
             append(contentsOf: records.stored.keysWithoutInstance, since: now)
         }
-        var (size, writes) = (0, [Write]())
+        var (size, writes, nextSilent) = (0, [Write](), 0)
         while size < Self.bytesMax, transaction.rows.count < Self.rowsMax,
-            let write = popWrite() ?? nextInstance(of: records.registry.slots, at: now)
+            let write = popWrite() ?? nextInstance(of: slots, at: now)
+                ?? popSilent(of: slots, from: &nextSilent, at: now)
         {
             if write.key.isOfNode { continue }
+            if !presumedAlive.isEmpty, let slot = records.registry.find(write.key) {
+                presumedAlive[Int(slot)] = false
+            }
             let row = records.storedRecord(of: write.key, at: now).map {
                 Transaction.Row(
                     removesMarks ? $0.unmarked : $0, at: time, overdueAfter: overdueAfter)
@@ -121,7 +185,8 @@ struct StoreQueue {
             writes.append(write)
         }
         underWay = writes
-        transaction.missing = holdsAll ? waitingCount(records.registry.slots.count) : .max
+        transaction.missing = holdsAll ? waitingCount(slots.count) : .max
+        transaction.isRefilling = nextSlot != nil
         transaction.events = step.journal.events.events(from: eventCount)
         eventCount = step.journal.events.total
         nextTime = now.addingSaturated(Self.timeInterval)
@@ -156,12 +221,21 @@ struct StoreQueue {
         !isOn || isDone ? 0 : max(1, waitingCount(slotCount) + (underWay?.count ?? 0))
     }
 
-    /// How many records a start would miss, or find in an older version. Unlike `unsavedCount` it
-    /// is exact, leaves out a transaction that has only the time, and walks all that waits.
+    /// Whether more waits than the copies of a peer's records.
+    var owesWrites: Bool {
+        isOn
+            && (startsOver || nextSlot != nil || !rules.isEmpty || outbox.holds(.registration)
+                || underWay?.contains { $0.write.priority != .repair } == true)
+    }
+
+    /// How many records a start would miss, or find in an older version, without those copied from
+    /// a peer. Unlike `unsavedCount` it is exact, leaves out a transaction that has only the time,
+    /// and walks all that waits.
     func countUnstored(_ records: RecordSource) -> Int {
         guard isOn else { return 0 }
-        var (rest, keys) = (self, Set(underWay?.map(\.key) ?? []))
-        while let write = rest.popWrite() { keys.insert(write.key) }
+        var (rest, keys) = (self, Set<InstanceKey>())
+        for (key, write) in underWay ?? [] where write.priority != .repair { keys.insert(key) }
+        while let (key, write) = rest.popWrite(), write.priority != .repair { keys.insert(key) }
         if startsOver {
             keys.formUnion(records.registry.ruleKeys + records.removals.cancelledKeys)
         }

@@ -16,8 +16,8 @@ struct App {
     /// them. `zones` gets only the other changes meanwhile, so no reader sees half of a rule.
     private(set) var staged: [ZoneGroup]?
     private(set) var instanceCount = 0
-    /// Hidden instances are in no zone, and count only here.
-    var hiddenCount = 0
+    /// Unlisted instances are in no zone, but only here.
+    var unlisted: [InstanceKey: Instance] = [:]
     /// The states of all instances, unlisted instances included.
     var states = StateCounts()
     /// The exclusive or of the `contentHash` of every instance in `zones`.
@@ -30,7 +30,7 @@ struct App {
     var exemptions: [InstanceKey] = []
     /// What the weights in `zones` follow. It lags behind `shaping` until a review has ended.
     private(set) var weighting: Weighting?
-    /// Whether the zones add up their weights, which only a spill-over needs.
+    /// Whether the zones add up their weights, which only a spill-over and the Go SDK need.
     var weighsZones = false {
         didSet {
             for index in zones.indices {
@@ -45,6 +45,8 @@ struct App {
     var deltas: [AppView] = []
     /// See `Cursor.change`. Counts also the writes that wake nobody.
     private(set) var lastChange: UInt64 = 0
+    /// Counts the restarts of instances that have changed no list, and wraps around.
+    var restarts: UInt16 = 0
     var history: History?
     /// The application is in `Watches.aging`: the node will drop its old views.
     var isAging = false
@@ -97,7 +99,9 @@ struct App {
         return zones.filter { $0.up.count > 0 }.map { zone in
             let counted = hasHealthy ? zone.healthy : zone.up
             let weight = weighsZones ? counted.weight : Int64(counted.count.signum())
-            return ZoneWeight(name: zone.name, weight: weight, capacity: Int64(zone.capacity))
+            return ZoneWeight(
+                name: zone.name, weight: weight, capacity: Int64(zone.capacity),
+                listedWeight: zone.listedWeight)
         }
     }
 
@@ -127,12 +131,6 @@ struct App {
             return Balancing.weights(of: weights, shares: shares, own: own).finals[index].first ?? 0
                 > 0
         }
-    }
-
-    /// Whether all that a zone lists is not healthy, while another zone has a healthy instance.
-    var hasWeightlessZone: Bool {
-        zones.contains { $0.up.count > 0 && $0.healthy.count == 0 }
-            && zones.contains { $0.healthy.count > 0 }
     }
 
     /// Whether the application has an instance in `zone` (nil: in any zone), whatever its status.
@@ -190,7 +188,7 @@ struct App {
             content ^= before.contentHash ^ after.contentHash
             zones[index].replace(before, by: after)
         }
-        if old.status == new.status { return }
+        if old.status == new.status, old.isPlacedByNode == new.isPlacedByNode { return }
         census.count(old, of: zones[index], by: -1)
         census.count(new, of: zones[index], by: 1)
     }

@@ -47,6 +47,10 @@ struct Outbox {
         lanes.reduce(nil) { earlier($0, $1.first.flatMap { writes[$0]?.since }) }
     }
 
+    func nextSince(of priority: Priority) -> Instant? {
+        nextKey(of: priority).flatMap { writes[$0]?.since }
+    }
+
     func holds(_ key: InstanceKey) -> Bool { writes[key] != nil }
     func holds(_ priority: Priority) -> Bool { !lanes[priority.rawValue].isEmpty }
     func nextKey(of priority: Priority) -> InstanceKey? { lanes[priority.rawValue].first }

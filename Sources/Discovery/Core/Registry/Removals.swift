@@ -23,11 +23,13 @@ struct Removals {
     private let overdueAfter: TimeSpan
     /// How long a last record is used: for as long as a peer may keep the instance.
     private let ceiling: TimeSpan
+    /// The part of `forgottenUntil` that does not come from `cancels`.
+    private var otherwiseForgottenUntil = RecordVersion.zero
 
     init(settings: NodeSettings, hashSeed: UInt64) {
         (overdueAfter, ceiling) = (settings.overdueAfter, settings.protectionCeiling)
         func table(_ lifetime: TimeSpan) -> Tombstones {
-            Tombstones(lifetime: lifetime, countMax: settings.tombstonesMax, hashSeed: hashSeed)
+            Tombstones(lifetime: lifetime, settings: settings, hashSeed: hashSeed)
         }
         cancels = table(settings.tombstoneLifetime)
         evictions = table(max(settings.tombstoneLifetime, ceiling))
@@ -41,11 +43,16 @@ struct Removals {
     var byteCount: Int {
         (count + passive.count) * 250 + evictions.recordBytes + passive.recordBytes
     }
+    /// The latest removal of a permanent instance or a traffic rule that this node or a peer has
+    /// forgotten. A store from before would undo it.
+    var forgottenUntil: RecordVersion { max(cancels.forgottenUntil, otherwiseForgottenUntil) }
     var cancelledKeys: [InstanceKey] { cancels.keys }
     var evictedKeys: [InstanceKey] { evictions.keys }
 
     @inline(__always)
     var nextDue: Instant? { earlier(cancels.nextDue, evictions.nextDue) }
+
+    var lastingKeys: Queue<InstanceKey> { cancels.lastingKeys }
 
     func cancel(of key: InstanceKey, at now: Instant) -> Record? {
         cancels.record(of: key, .cancelled, at: now)
@@ -119,6 +126,10 @@ struct Removals {
         evictions.bury(key, version: version, age: record.silence, last: last, at: now)
     }
 
+    mutating func noteForgotten(until version: RecordVersion) {
+        otherwiseForgottenUntil = max(otherwiseForgottenUntil, version)
+    }
+
     /// Called when the instance is back.
     mutating func forget(_ key: InstanceKey) {
         forgetCancel(of: key)
@@ -166,6 +177,7 @@ struct Removals {
     mutating func restamp(
         _ corrected: (RecordVersion) -> RecordVersion, records redated: (Record) -> Record
     ) {
+        otherwiseForgottenUntil = corrected(otherwiseForgottenUntil)
         cancels.restamp(corrected, records: redated)
         evictions.restamp(corrected, records: redated)
         passive.restamp(corrected, records: redated)

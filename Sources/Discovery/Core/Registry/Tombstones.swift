@@ -1,10 +1,10 @@
 /// A table of tombstones: the keys of removed instances, each with the version of its removal, and
 /// optionally with the instance's last record. `Removals` has the rules for what may come back.
 ///
-/// The table is limited in age, number and bytes. Apps are hashed to 64 shards, and a limit is
-/// enforced on the fullest shard, so an app whose instances come and go by the thousand displaces
-/// only the apps of its shard. Lasting tombstones, those of permanent instances, have 64 shards of
-/// their own, and neither kind can push the other below half of the table.
+/// The table is limited in age, number and bytes. Apps are hashed to 64 shards, so that an app
+/// whose instances come and go by the thousand can be made to displace its own tombstones. Lasting
+/// tombstones, those of permanent instances, have 64 shards of their own, and neither kind can push
+/// the other below half of the table.
 struct Tombstones {
     private struct Tombstone {
         /// Nil while the slot is vacant.
@@ -15,6 +15,10 @@ struct Tombstones {
         /// The neighbours in the shard.
         var previous: UInt32?
         var next: UInt32?
+
+        /// A tombstone behind a later one stays in the table beyond its deadline. A lasting one
+        /// then still counts, because only its removal raises `forgottenUntil`.
+        func isInForce(at now: Instant) -> Bool { isLasting || deadline > now }
     }
 
     /// A list of slots, in the order in which they were buried.
@@ -29,6 +33,8 @@ struct Tombstones {
     /// No lease would end a permanent instance that an old store brings back.
     static let lastingLifetime = 30 * TimeSpan.day
     private let countMax: Int
+    /// A younger tombstone may still be needed by a peer behind a partition.
+    private let partitionMax: TimeSpan
     /// The last records of some 60,000 usual instances.
     private static let recordBytesMax = 32 << 20
     private let hash: ByteHash
@@ -45,21 +51,34 @@ struct Tombstones {
     private(set) var dropped = 0
     /// When the latest of the dropped tombstones was buried.
     private var droppedUntil = Instant.longAgo
+    /// The latest removal of a permanent instance whose tombstone has expired or was dropped.
+    private(set) var forgottenUntil = RecordVersion.zero
     /// The keys whose tombstone was added, changed or dropped, for the store.
     var changes = ChangedKeys()
 
-    init(lifetime: TimeSpan, countMax: Int, hashSeed: UInt64) {
-        (self.lifetime, self.countMax) = (lifetime, countMax)
+    init(lifetime: TimeSpan, settings: NodeSettings, hashSeed: UInt64) {
+        self.lifetime = lifetime
+        (countMax, partitionMax) = (settings.tombstonesMax, settings.protectionCeiling)
         hash = ByteHash(seed: hashSeed)
     }
 
     var count: Int { table.count }
     var keys: [InstanceKey] { slots.compactMap(\.key) }
 
-    /// The version that was cancelled or evicted; nil if there is no tombstone. An expired
-    /// tombstone may still be in the table, so the deadline is checked.
+    /// The keys of the lasting tombstones, with the oldest of each shard first.
+    var lastingKeys: Queue<InstanceKey> {
+        var keys = Queue<InstanceKey>()
+        for case let first? in shards[(shards.count / 2)...].map(\.first) {
+            for slot in sequence(first: first, next: { self[$0].next }) {
+                if let key = self[slot].key { keys.append(key) }
+            }
+        }
+        return keys
+    }
+
+    /// The version that was cancelled or evicted; nil if there is no tombstone.
     func version(of key: InstanceKey, at now: Instant) -> RecordVersion? {
-        guard let slot = find(key), self[slot].deadline > now else { return nil }
+        guard let slot = find(key), self[slot].isInForce(at: now) else { return nil }
         return self[slot].version
     }
 
@@ -92,7 +111,7 @@ struct Tombstones {
         last: Record? = nil, at now: Instant
     ) {
         var (version, age, isLasting) = (version, age, isLasting)
-        if let slot = find(key), case let known = self[slot], known.deadline > now {
+        if let slot = find(key), case let known = self[slot], known.isInForce(at: now) {
             if known.version >= version {
                 if known.isLasting || !isLasting { return }
                 (version, age) = (known.version, self.age(of: key, at: now))
@@ -100,7 +119,10 @@ struct Tombstones {
             isLasting = isLasting || known.isLasting
         }
         let lifetime = isLasting ? Self.lastingLifetime : lifetime
-        if age >= lifetime { return }
+        if age >= lifetime {
+            if isLasting { forgottenUntil = max(forgottenUntil, version) }
+            return
+        }
         let deadline = now.addingSaturated(lifetime - age)
         forget(key)
         let slot = append(key, version: version, deadline: deadline, isLasting: isLasting)
@@ -108,10 +130,10 @@ struct Tombstones {
         if recordBytes > Self.recordBytesMax { dropLastRecords() }
         changes.append(key)
         nextDue = min(nextDue ?? deadline, deadline)
-        if count > countMax, let oldest = fullestShard?.first {
+        if count > countMax, let oldest = victim(at: now) {
             dropped += 1
             droppedUntil = max(droppedUntil, burial(of: oldest))
-            changes.append(remove(oldest))
+            discard(oldest)
         }
     }
 
@@ -149,7 +171,7 @@ struct Tombstones {
         guard let due = nextDue, due <= now else { return }
         for shard in shards.indices {
             while let oldest = shards[shard].first, self[oldest].deadline <= now {
-                changes.append(remove(oldest))
+                discard(oldest)
             }
         }
         nextDue = shards.compactMap(\.first).map { self[$0].deadline }.min()
@@ -170,12 +192,25 @@ struct Tombstones {
         self[slot].deadline - (self[slot].isLasting ? Self.lastingLifetime : lifetime)
     }
 
-    /// The fullest shard of the fuller half. At a tie the lasting tombstones stay.
-    private var fullestShard: Shard? {
+    /// The oldest tombstone of the fuller kind. At a tie the lasting tombstones stay. If even that
+    /// one is recent, a shard that holds most of the kind gives up its own oldest.
+    private func victim(at now: Instant) -> UInt32? {
         let half = shards.count / 2
         let lastingCount = shards[half...].reduce(0) { $0 + $1.count }
-        let fuller = 2 * lastingCount > count ? shards[half...] : shards[..<half]
-        return fuller.max { $0.count < $1.count }
+        let isLasting = 2 * lastingCount > count
+        let kind = isLasting ? shards[half...] : shards[..<half]
+        let heads = kind.lazy.compactMap(\.first)
+        guard let oldest = heads.min(by: { self[$0].deadline < self[$1].deadline }) else {
+            return nil
+        }
+        if now - burial(of: oldest) >= partitionMax { return oldest }
+        let total = isLasting ? lastingCount : count - lastingCount
+        return kind.first { 2 * $0.count > total }?.first ?? oldest
+    }
+
+    private mutating func discard(_ slot: UInt32) {
+        if self[slot].isLasting { forgottenUntil = max(forgottenUntil, self[slot].version) }
+        changes.append(remove(slot))
     }
 
     private func shard(of key: InstanceKey, isLasting: Bool) -> Int {

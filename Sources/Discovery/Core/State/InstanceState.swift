@@ -55,6 +55,7 @@ package struct StateCounts: Equatable, Sendable {
 
     package subscript(state: InstanceState) -> Int { Int(counts[state.rawValue]) }
     package var total: Int { Int(counts.wrappedSum()) }
+    package var isMostlyFailed: Bool { 2 * (self[.failing] + self[.unreachable]) > total }
 
     package mutating func add(_ difference: Int32, to state: InstanceState) {
         counts[state.rawValue] += difference

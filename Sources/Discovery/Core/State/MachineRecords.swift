@@ -6,6 +6,10 @@
 /// to the instances of its env and zone that have the machine among their hosts.
 package struct MachineRecords: Equatable, Sendable {
     package static let appID = Array("discovery.machines".utf8)
+    /// The ID of the check that stands for a maintenance. The record's hostname begins with it.
+    package static let maintenanceID = "_node_maintenance"
+    /// The metadata key of a record's checks that have a fixed status, as a list in JSON.
+    package static let fixedChecksKey = "discovery.consul.fixed"
     /// Each service of the machine shows them all.
     package static let recordsMax = 32
 

@@ -5,6 +5,8 @@ package struct NodeSettings: Sendable, Equatable {
     package var version = ""
     package var zone = "sh001"
     package var env = "dev"
+    /// Empty: the cluster has no name.
+    package var clusterName = ""
     package var hostname = "localhost"
     /// The metadata of the node's own instance, which describes its machine.
     package var metadata: [String: String] = [:]

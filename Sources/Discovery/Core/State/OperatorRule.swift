@@ -50,7 +50,7 @@ package struct OperatorRule: Equatable, Sendable {
     /// How long a drain is remembered after its end, so that a delayed message cannot restart it.
     static let drainGrace = TimeSpan.minute
     /// How long a traffic rule is remembered after its end.
-    private static let grace = 7 * TimeSpan.day
+    static let grace = 7 * TimeSpan.day
     package static let windows = 30 * TimeSpan.second...TimeSpan.hour
     package static let reasonBytesMax = 200
     /// Clients multiply these by the weights of instances.

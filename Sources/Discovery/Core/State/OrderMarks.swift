@@ -28,6 +28,9 @@ extension Orders {
     package static let reportsKey = "discovery.consul.reports"
     package static let clientStatusKey = "discovery.eureka.status"
 
+    /// Repeats an override that the instance has set for itself. It ends with an eviction.
+    package static let ownOverrideKey = "discovery.eureka.own_override"
+
     /// `versions`: those of the record, if it has any.
     init(_ content: InstanceContent, _ versions: OrderVersions?) {
         self.init()
@@ -44,6 +47,11 @@ extension Orders {
 }
 
 extension InstanceContent {
+    package var hasOwnOverride: Bool {
+        value(for: Orders.ownOverrideKey).map { $0 == value(for: Orders.Kind.override.key) }
+            ?? false
+    }
+
     /// The worst state that a Consul client has reported of its TTL checks.
     var reportedState: Health.State {
         let reports = value(for: Orders.reportsKey) ?? []

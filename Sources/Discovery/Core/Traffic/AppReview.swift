@@ -47,6 +47,8 @@ struct AppReview {
         if pass == nil { unfiled.append(slot) } else { pass?.pending.append(slot) }
     }
 
+    mutating func abandonPass() { unfiled += pass.take()?.pending ?? [] }
+
     /// A slice grows by the changes since the last slice, so writes cannot outrun the review.
     mutating func takeChangeCount() -> Int { exchange(&changesSinceSlice, with: 0) }
 
@@ -81,9 +83,15 @@ struct AppReview {
             outdated = index.groups.filter { lastPlan.changes($0.key) }
         }
         // bilibili nodes get each commit alone, and must not find the app empty in between.
+        // Healthy instances return first, because an urgent review may show only its first slice.
         let listed = outdated.filter { plan.exclusions.lists($0.key.cohort) }
-        let others = outdated.filter { !plan.exclusions.lists($0.key.cohort) }
-        pass = Pass(plan: plan, pending: (listed + others).flatMap(\.slots).reversed())
+        let ordered =
+            listed.filter { $0.key.cohort.standing == .healthy }
+            + listed.filter { $0.key.cohort.standing != .healthy && $0.key.cohort.standing.isUp }
+            + outdated.filter {
+                !plan.exclusions.lists($0.key.cohort) || !$0.key.cohort.standing.isUp
+            }
+        pass = Pass(plan: plan, pending: ordered.flatMap(\.slots).reversed())
         lastPlan = plan
         return outdated.map(\.key)
     }

@@ -41,6 +41,10 @@ package struct DrainReport: Equatable, Sendable {
     /// Whether this node has written the drain to its store; nil without a store.
     package var isStored: Bool?
     package var warnings: [String] = []
+    /// What the drain leaves without a listed instance.
+    package var emptied: Emptied?
+
+    package enum Emptied: String, Sendable { case zone, app }
 }
 
 /// One line of `/discovery/drains`.

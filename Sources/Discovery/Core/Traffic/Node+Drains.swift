@@ -26,17 +26,32 @@ extension Node {
         if !drain.isEnd, registry.isLastHealthy(key) {
             report.warnings = ["this was the app's last healthy instance that took traffic"]
         }
+        if !drain.isEnd, let slot = registry.find(key), registry[slot].status == .up {
+            let zone = key.packed.copy(key.zone)
+            if registry.upCount(beside: slot) == 0 {
+                report.warnings.append(KnownClient.warningOfEmptyApp)
+                report.emptied = .app
+            } else if registry.apps[Int(registry.app(of: slot))].count(
+                in: zone, InstanceStatus.up.mask) == 1
+            {
+                report.warnings.append(KnownClient.warning(emptying: zone))
+                report.emptied = .zone
+            }
+        }
         give(record, drain, report, for: id, in: &step)
     }
 
     /// Called when a drain has ended by itself, or has been forgotten.
-    mutating func noteExpired(drain: Record, in step: inout Step) {
+    mutating func noteExpired(drain: Record, wasOn: Bool, in step: inout Step) {
         let key = drain.key.instance
         if let slot = registry.find(key), registry[slot].isDrained {
             step.log(.ruleExpired(.drain(key)))
             applyDrain(of: key, in: &step)
             // All nodes give the instance the same version, so this is one event.
             step.record(.drainEnded, key, version: registry[slot].version)
+        } else if wasOn {
+            step.log(.ruleExpired(.drain(key)))
+            step.record(.drainEnded, key, version: drain.version)
         }
         prolongIfNeeded(drain, in: &step)
         if registry.traffic.rules.drain(of: key) == nil { legacy.forgetDrain(of: key) }

@@ -3,7 +3,9 @@ extension Node {
     mutating func mergeRule(_ record: Record, _ rule: OperatorRule, in step: inout Step) -> Merged {
         var record = record
         record.silence = age(of: record, in: step)
-        guard let subject = OperatorRule.Subject(record.key), record.silence < rule.lifetime else {
+        guard let subject = OperatorRule.Subject(record.key) else { return .same }
+        guard record.silence < rule.lifetime else {
+            if subject.kind != .drain { removals.noteForgotten(until: record.version) }
             return .same
         }
         // After a pause, nobody knows for how long the record has waited.
@@ -81,8 +83,13 @@ extension Node {
     mutating func expireRules(in step: inout Step) {
         for entry in registry.traffic.rules.expire(at: step.now) {
             if entry.subject.kind == .drain {
-                noteExpired(drain: entry.record(at: step.now), in: &step)
-            } else if entry.isOn {
+                noteExpired(drain: entry.record(at: step.now), wasOn: entry.isOn, in: &step)
+                continue
+            }
+            if !registry.holds(entry.record.key) {
+                removals.noteForgotten(until: entry.record.version)
+            }
+            if entry.isOn {
                 step.log(.ruleExpired(entry.subject))
                 step.record(.ruleExpired, entry.record.key.instance, version: entry.record.version)
                 applyRule(about: entry.subject, in: &step)

@@ -100,6 +100,12 @@ extension Instance {
     /// A client that registers again more often does so in the place of heartbeats.
     private static let restartGap = 5 * TimeSpan.minute
 
+    /// True also for a process that keeps crashing soon after its start. A client that registers in
+    /// the place of heartbeats looks the same, but only in its first minutes.
+    func mayHaveRestarted(since old: Instance) -> Bool {
+        registered > old.registered && registered - servingSince < Self.restartGap
+    }
+
     /// Whether a client's registration is that of a new process which has taken this one's place.
     /// Such a registration says nothing new: a running process registers again only for an update.
     func isRestarted(by state: Record.State) -> Bool {

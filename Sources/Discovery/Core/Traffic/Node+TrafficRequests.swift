@@ -5,9 +5,7 @@ extension Node {
         _ request: TrafficRequest, for id: RequestID, of batch: borrowing Batch, in step: inout Step
     ) {
         let preview = TrafficPreview(request, for: id, permit: batch.places[id], at: step.now)
-        if request.change != .replacement, let app = request.subject.app {
-            return survey(preview, of: app, in: &step)
-        }
+        if request.change != .replacement { return survey(preview, in: &step) }
         let place =
             request.subject.app == nil ? previews.firstIndex { $0.request.subject.app != nil } : nil
         previews.insert(preview, at: place ?? previews.count)

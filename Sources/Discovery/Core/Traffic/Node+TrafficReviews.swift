@@ -38,17 +38,18 @@ extension Node {
     mutating func reviewTraffic(work: inout Int, in step: inout Step) {
         let begin = reviews.workDone
         let end = begin + min(work, reviews.sliceWork)
+        reviewUrgentApps(in: &step)
         while reviews.workDone < end, case let apps = reviews.next(appCount: registry.apps.count),
             !apps.isEmpty
         {
             for app in apps { review(app, in: &step) }
         }
-        for app in reviews.takeUrgent() {
-            // A pass that is under way follows a plan from before the cause.
-            if reviews.states[app]?.pass != nil { review(app, isUrgent: true, in: &step) }
-            review(app, isUrgent: true, in: &step)
-        }
+        reviewUrgentApps(in: &step)
         work -= reviews.workDone - begin
+    }
+
+    private mutating func reviewUrgentApps(in step: inout Step) {
+        for app in reviews.takeUrgent() { review(app, isUrgent: true, in: &step) }
     }
 
     /// Does one slice of the app's review, which is all of it for a small app.
@@ -56,20 +57,31 @@ extension Node {
         reviews.workDone += TrafficReviews.appWork
         if registry.isVacant(app) { return reviews.states[app] = nil }
         steer(app, in: &step)
+        // A pass that is under way follows a plan from before the cause.
+        if isUrgent { reviews.states[app]?.abandonPass() }
         guard var review = takeReview(of: app, at: step.wall) else { return }
-        let size = max(reviews.sliceSize + review.takeChangeCount(), isUrgent ? .max : 0)
+        let size = reviews.sliceSize + review.takeChangeCount()
         if review.pass == nil {
-            file(size, of: &review, app)
+            file(isUrgent ? .max : size, of: &review, app)
             if review.unfiled.isEmpty { plan(&review, app, in: &step) }
         }
         let isPlanned = review.pass != nil
-        let isNews = carryOut(size, of: &review, app, in: &step)
-        let isLarge = registry.apps[Int(app)].instanceCount >= reviews.keptInstancesMin
-        if !isPlanned || review.pass != nil || (isLarge && needsReviewAtEachChange(app)) {
+        let isNews = carryOut(
+            isUrgent ? TrafficReviews.urgentSize : size, of: &review, app, isUrgent: isUrgent,
+            in: &step)
+        if !isPlanned || review.pass != nil || keepsReview(app) {
             if !review.isFinished { reviews.add(app) }
             reviews.states[app] = review
         }
         if isNews { publish(app, version: step.version, in: &step) }
+    }
+
+    /// A very large app with excluded instances stays filed, so that an urgent review is short.
+    private mutating func keepsReview(_ app: AppIndex) -> Bool {
+        let count = registry.apps[Int(app)].instanceCount
+        if count >= reviews.keptInstancesMin, needsReviewAtEachChange(app) { return true }
+        return count > TrafficReviews.urgentSize
+            && registry.apps[Int(app)].zones.contains { $0.excludedCount > 0 }
     }
 
     /// Nil if no rule concerns the app, and none has left anything behind.
@@ -87,7 +99,7 @@ extension Node {
         }
         guard
             held.shaping != nil || held.weighting != nil || !held.exemptions.isEmpty
-                || registry.traffic.isExcluding
+                || held.staged != nil || registry.traffic.isExcluding
         else { return nil }
         return AppReview(
             of: held.key, held.zones, held.shaping, registry.traffic.rules.evacuations,
@@ -135,22 +147,21 @@ extension Node {
         }
     }
 
-    /// Commits a slice of the pass. Readers see nothing of a pass until its last slice. Returns
-    /// whether the caller has to publish the app.
+    /// Commits a slice of the pass. Readers see nothing of a pass until its last slice, unless
+    /// they would see an empty app. Returns whether the caller has to publish the app.
     private mutating func carryOut(
-        _ count: Int, of review: inout AppReview, _ app: AppIndex, in step: inout Step
+        _ count: Int, of review: inout AppReview, _ app: AppIndex, isUrgent: Bool,
+        in step: inout Step
     ) -> Bool {
         guard var pass = review.pass.take() else { return false }
-        if pass.pending.count > count { registry.beginStaging(app) }
+        if pass.pending.count > count, !isUrgent { registry.beginStaging(app) }
         for _ in 0..<count {
             guard let slot = pass.pending.popLast() else { break }
             if apply(pass.plan, to: slot, review, app, in: &step) { pass.hasChanges = true }
             review.unfiled.append(slot)
         }
-        guard pass.pending.isEmpty else {
-            review.pass = pass
-            return false
-        }
+        if !pass.pending.isEmpty { review.pass = pass }
+        guard review.pass == nil || isUrgent else { return false }
         let known = registry.traffic.splitProblems[review.app]
         let isNews = registry.show(pass.plan.weighting, in: app)
         if !isJoining { logSplitProblems(of: review.app, except: known, in: &step) }

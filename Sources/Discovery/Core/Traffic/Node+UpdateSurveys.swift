@@ -5,20 +5,18 @@
 struct UpdateSurvey {
     let preview: TrafficPreview
     fileprivate var fanOut: FanOut
-    /// The latest change of the split that a peer has reported.
+    /// The latest version of the split that a peer has sent.
     fileprivate var latest = RecordVersion.min
-
-    /// Only versions so near to the present count. Events outlive their records, and keep a version
-    /// that a wrong clock has made.
-    fileprivate static let window = 5 * TimeSpan.minute
 }
 
 extension Node {
-    mutating func survey(_ preview: TrafficPreview, of app: AppKey, in step: inout Step) {
-        let query = EventQuery(app: app, since: step.wall - UpdateSurvey.window)
-        keep(
-            UpdateSurvey(preview: preview, fanOut: cluster.fanOut(.events(query), in: &step)),
-            in: &step)
+    /// Asks the peers for the split's bucket, as anti-entropy would. The response is not merged,
+    /// because the split may be waiting at the `ActionGate`.
+    mutating func survey(_ preview: TrafficPreview, in step: inout Step) {
+        let key = preview.request.subject.key
+        let entries = records.entries(in: [registry.bucket(of: key)], bytesMax: .max)
+        let fanOut = cluster.fanOut(.entries(entries), in: &step) { !$0.lacks(.init(keeping: key)) }
+        keep(UpdateSurvey(preview: preview, fanOut: fanOut), in: &step)
     }
 
     /// Returns false unless a survey has made the call.
@@ -28,12 +26,12 @@ extension Node {
         }
         var survey = updateSurveys.remove(at: index)
         let address = survey.fanOut.take(call)
-        if case .answered(.events(let events)) = reply.outcome {
-            for event in events
-            where event.subject == survey.preview.request.subject
-                && (event.version.time - step.wall).magnitude < UpdateSurvey.window
+        if case .answered(.entries(let differences)) = reply.outcome, differences.bucketCount > 0 {
+            for record in differences.records
+            where record.key == survey.preview.request.subject.key
+                && !step.isTooFarAhead(record.version)
             {
-                survey.latest = max(survey.latest, event.version)
+                survey.latest = max(survey.latest, record.version)
             }
         } else if let address {
             survey.fanOut.unheard.append(address)

@@ -127,15 +127,11 @@ struct AppShape {
         return Weighting(self, unit: 1, weights: zones.map { $0.weights(unit: 1) })
     }
 
-    /// The Go SDK multiplies the shares by the sums of all zones of the rule, in 64 bits.
     private func fitsGoSDK(_ rule: ZoneSchedule.Rule, _ sums: [Int64]) -> Bool {
-        var product = rule.shares.reduce(Int64(0)) { $0.addingSaturated($1.weight) }
-        for (name, sum) in zip(names, sums)
-        where rule.shares.contains(where: { $0.zone == name && $0.weight > 0 }) {
-            let (next, overflows) = product.multipliedReportingOverflow(by: max(1, sum))
-            if overflows { return false }
-            product = next
+        let named = zip(names, sums).filter { name, _ in
+            rule.shares.contains { $0.zone == name && $0.weight > 0 }
         }
-        return true
+        return rule.shares.reduce(Int64(0)) { $0.addingSaturated($1.weight) }
+            <= GoSDKLimit.totalMax(forSums: named.map(\.1))
     }
 }

@@ -64,7 +64,6 @@ package struct SplitEffect: Sendable {
         for (group, sums) in zip(groups, sums) {
             subsets += Self.rows(sums, in: group.name, where: split.names)
             values += Self.rows(sums, in: group.name, where: shown.contains)
-            noteIfEmptied(group.name, sums)
         }
         noteGains(all.filter { totals[$0]?.before == 0 && totals[$0]?.after != 0 })
         guard let shape = after.shape, after.split != nil else { return }
@@ -114,15 +113,6 @@ package struct SplitEffect: Sendable {
                 zone: zone, value: value, count: sum.count,
                 before: part(sum.before, of: total.before), after: part(sum.after, of: total.after))
         }
-    }
-
-    private mutating func noteIfEmptied(_ zone: [UInt8], _ sums: Sums) {
-        guard sums.values.contains(where: { $0.before > 0 }),
-            sums.values.allSatisfy({ $0.after == 0 })
-        else { return }
-        warnings.append(
-            "zone \(Self.text(zone)) is left without an instance, so its callers use other "
-                + "zones. kratos v2 cannot do that, and keeps calling the instances that it has")
     }
 
     private mutating func noteGains(_ values: [ArraySlice<UInt8>]) {

@@ -5,17 +5,17 @@ package struct ScheduleFormat: Sendable {
     /// Tells operators which clients can read it.
     let name: String
     let encode: Encoder
-    /// False if even a file may name only zones that take traffic; see `Steering`.
-    let showsFilesWhole: Bool
+    /// Whether the Go SDK reads this shape; see `GoSDKLimit`.
+    let isForGoSDK: Bool
     /// False unless the operator has said which shape the clients read.
     let isChosen: Bool
 
     package init(
-        name: String = "", showsFilesWhole: Bool = true, isChosen: Bool = true,
+        name: String = "", isForGoSDK: Bool = false, isChosen: Bool = true,
         encode: @escaping Encoder = { _, _ in [] }
     ) {
         self.isChosen = isChosen
-        (self.name, self.showsFilesWhole, self.encode) = (name, showsFilesWhole, encode)
+        (self.name, self.isForGoSDK, self.encode) = (name, isForGoSDK, encode)
     }
 }
 
@@ -24,10 +24,15 @@ struct ZoneWeight: Equatable {
     let name: [UInt8]
     /// The sum of the weights that count: those of healthy instances, if the app has one.
     let weight: Int64
+    /// See `ZoneGroup.listedWeight`.
+    let listedWeight: Int64
 
     /// `capacity`: see `ZoneShape.capacity`.
-    init(name: [UInt8], weight: Int64, capacity: Int64 = ZoneShape.fullCapacity) {
-        self.name = name
+    init(
+        name: [UInt8], weight: Int64, capacity: Int64 = ZoneShape.fullCapacity,
+        listedWeight: Int64 = 0
+    ) {
+        (self.name, self.listedWeight) = (name, listedWeight)
         let whole = Int128(ZoneShape.fullCapacity)
         let scaled = Int64((Int128(weight) * Int128(capacity) + whole / 2) / whole)
         self.weight = max(weight.signum(), scaled)
@@ -38,7 +43,7 @@ struct ZoneWeight: Equatable {
 /// both alone, so nodes agree on it, and it has no state that could oscillate.
 ///
 /// Clients are shown only the shares that lead somewhere. The Go SDK panics on a zone without
-/// instances, and both it and kratos send requests to a zone whose weight is 0.
+/// instances, kratos on an entry with only such zones, and both call a zone whose weight is 0.
 struct Steering: Equatable {
     var file: ZoneSchedule?
     /// The shares that operators have given. Each replaces the file's rule for the same caller.
@@ -66,6 +71,7 @@ struct Steering: Equatable {
                     shares: rule.shares.filter { $0.weight > 0 && names.contains($0.zone) })
             }
             .filter { !$0.shares.isEmpty }
+            .map { format.isForGoSDK ? GoSDKLimit.fitting($0, zones) : $0 }
         } encoded: {
             format.encode($0, remark)
         }

@@ -31,25 +31,20 @@ struct Traffic {
     @inline(__always)
     var isExcluding: Bool { !rules.evacuations.isEmpty || !excludedCounts.isEmpty }
 
-    /// Nil if the app has no schedule, or shows its file as it is.
-    func steering(of app: AppKey, hasWeightlessZone: Bool) -> Steering? {
+    /// Nil if the app has no schedule.
+    func steering(of app: AppKey) -> Steering? {
         var steering = Steering(file: files.isEmpty ? nil : files[app])
         for entry in rules.entries(of: app) where entry.isOn {
             guard case .shares(_, let caller) = entry.subject else { continue }
             steering.rules.append(ZoneSchedule.Rule(caller: caller, shares: entry.rule.shares))
         }
         steering.spillOver = rules.spillOver(of: app)?.rule.percent ?? 0
-        if !steering.rules.isEmpty || steering.spillOver > 0 { return steering }
-        let isWhole =
-            format.showsFilesWhole && rules.evacuations.isEmpty && !hasWeightlessZone
-            && rules.split(of: app) == nil
-        return steering.file == nil || isWhole ? nil : steering
+        return steering == Steering() ? nil : steering
     }
 
     /// The rules of the schedule that the app would have with these zones.
     func schedule(of app: AppKey, _ zones: [ZoneWeight]) -> ZoneSchedule? {
-        steering(of: app, hasWeightlessZone: zones.contains { $0.weight == 0 })
-            .map { $0.schedule(for: zones, ScheduleFormat()) } ?? files[app]
+        steering(of: app)?.schedule(for: zones, ScheduleFormat())
     }
 
     /// Called when a file or a rule has changed. Returns whether the app shows another schedule.
@@ -60,19 +55,17 @@ struct Traffic {
             return false
         }
         app.shaping = Shaping(of: app.key, rules)
-        let steering = steering(of: app.key, hasWeightlessZone: app.hasWeightlessZone)
-        app.weighsZones = steering?.spillOver ?? 0 > 0
+        let steering = steering(of: app.key)
+        app.weighsZones = steering.map { $0.spillOver > 0 || format.isForGoSDK } ?? false
         if let steering { return show(steering, in: &app) }
         replace(&app.steered, with: nil)
-        return exchange(&app.schedule, with: files[app.key]) != app.schedule
+        return app.schedule.take() != nil
     }
 
     /// The same when the instances have changed. Costs nothing for an app without a schedule.
     @inline(__always)
     mutating func follow(_ app: inout App) -> Bool {
-        guard let steered = app.steered else {
-            return app.schedule != nil && app.hasWeightlessZone && steer(&app)
-        }
+        guard let steered = app.steered else { return false }
         return app.zoneWeights != steered.zones && steer(&app)
     }
 
@@ -121,7 +114,8 @@ extension Registry {
         return TrafficListing(
             rules: traffic.rules, scope: scope, moment: moment, spilling: spilling,
             splitProblems: traffic.splitProblems, files: traffic.files,
-            names: traffic.files.isEmpty ? nil : KnownNames(census))
+            names: traffic.files.isEmpty ? nil : KnownNames(census),
+            maintenances: maintenances(of: key))
     }
 
     var trafficFigures: TrafficFigures {

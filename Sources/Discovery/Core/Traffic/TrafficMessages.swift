@@ -42,6 +42,8 @@ package struct TrafficEffect: Sendable {
         /// The zones that get a share, but have no instance with an IP address, which xDS needs.
         /// Empty if the app has none anywhere.
         package var zonesWithoutIP: [[UInt8]] = []
+        /// The zones that lose their last listed instance.
+        package var emptiedZones: [[UInt8]] = []
     }
 
     package struct ExemptApp: Equatable, Sendable {
@@ -62,6 +64,20 @@ package struct TrafficEffect: Sendable {
     /// The first apps that are exempt from the evacuation.
     package var exempt: [ExemptApp] = []
     package var exemptCount = 0
+    /// By zone: how many apps lose their last listed instance there.
+    var emptiedCounts: [[UInt8]: Int] = [:]
+    /// How many apps get a schedule that the Go SDK cannot follow closely; see `GoSDKLimit`.
+    var coarseCount = 0
+
+    package var warnings: [String] {
+        let emptied = emptiedCounts.sorted { $0.key.precedes($1.key) }
+        let coarse =
+            "the Go SDK would overflow with these shares and weights, so it gets coarser shares or "
+            + "fewer zones: use smaller weights"
+        return (split.map { $0.objections + $0.warnings } ?? [])
+            + emptied.map { KnownClient.warning(emptying: $0.key, apps: $0.value) }
+            + (coarseCount > 0 ? [coarse] : [])
+    }
 }
 
 /// The response to a `TrafficRequest`.
@@ -112,11 +128,12 @@ package struct TrafficListing: Sendable {
     let files: [AppKey: ZoneSchedule]
     /// Nil without `files`.
     let names: KnownNames?
+    package let maintenances: [MachineMaintenance]
 
     /// Roughly how many things `entries` and `warnings` look at.
     package var count: Int {
         guard case .app(_, let zones, _) = scope else {
-            return rules.trafficRuleCount + files.count
+            return rules.trafficRuleCount + files.count + maintenances.count
         }
         return zones.reduce(1) { $0 + $1.count / 100 }
     }

@@ -47,7 +47,10 @@ struct TrafficPreview {
                 }
             }
             zones = zip(cohorts, weights)
-                .map { ZoneWeight(name: $0.name, weight: $1.reduce(0, +)) }.filter { $0.weight > 0 }
+                .map {
+                    ZoneWeight(
+                        name: $0.name, weight: $1.reduce(0, +), listedWeight: $1.reduce(0, +))
+                }.filter { $0.weight > 0 }
             state = SplitEffect.State(
                 split: rules.shaping?.split, shape: plan.shape, weights: weights)
         }
@@ -171,7 +174,14 @@ struct TrafficPreview {
                 value: split?.value(of: $0.content))
         }
         guard isComplete == true, let whole = sample.take() else { return false }
-        add(whole, from: Outlook(whole, under: old), to: Outlook(whole, under: new))
+        let after = Outlook(whole, under: new)
+        add(whole, from: Outlook(whole, under: old), to: after)
+        if planned.format.isForGoSDK,
+            after.schedule?.rules.contains(where: { !GoSDKLimit.isAccurate($0, after.zones) })
+                == true
+        {
+            effect.coarseCount += 1
+        }
         return true
     }
 
@@ -198,16 +208,22 @@ struct TrafficPreview {
             TrafficEffect.Caller(
                 zone: $0, before: before.shares(from: $0), after: after.shares(from: $0))
         }
+        let emptied = before.zones.map(\.name).filter { name in
+            !after.zones.contains { $0.name == name }
+        }
+        for zone in emptied { effect.emptiedCounts[zone, default: 0] += 1 }
         let isChanged = callers.contains { $0.before != $0.after }
         if isChanged { effect.changedCount += 1 }
-        if isChanged || request.subject.app != nil, effect.apps.count < TrafficEffect.appsMax {
+        if isChanged || !emptied.isEmpty || request.subject.app != nil,
+            effect.apps.count < TrafficEffect.appsMax
+        {
             let used = Set(callers.flatMap { $0.after.map(\.zone) })
             let lacking = sample.zones.filter { !$0.hasIPAddress }.map(\.name)
             effect.apps.append(
                 .init(
                     key: sample.app, callers: callers,
                     zonesWithoutIP: lacking.count < sample.zones.count
-                        ? lacking.filter(used.contains) : []))
+                        ? lacking.filter(used.contains) : [], emptiedZones: emptied))
         }
     }
 }

@@ -5,6 +5,8 @@ struct TrafficReviews {
     static let workPerStep = 40_000
     /// The work of an app, of an instance that is looked at, and of one that changes.
     static let (appWork, instanceWork, commitWork) = (40, 8, 30)
+    /// So many instances return at once to an app that would be empty. The others follow together.
+    static let urgentSize = 1_024
     /// An app with more cohorts, such as one whose own weights all differ, waits so long for each
     /// cohort, so that its changes cannot keep the node busy with plans.
     private static let promptCohortsMax = 1_024
@@ -79,7 +81,7 @@ struct TrafficReviews {
         }
     }
 
-    /// The app is reviewed before the next reader comes, whatever that costs.
+    /// The app is reviewed before the next reader comes.
     mutating func addUrgent(_ app: AppIndex) {
         if queuedAsUrgent.insert(app).inserted { urgent.append(app) }
     }

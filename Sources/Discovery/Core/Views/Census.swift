@@ -15,6 +15,8 @@ package struct Census: Sendable {
         package var waiting = 0
         /// Applications with an instance there, whatever its status.
         package var apps = 0
+        /// Instances that have got their env and zone from a node: those of Consul and Eureka.
+        var placed = 0
 
         /// Returns whether nothing is left.
         fileprivate mutating func add(_ difference: Int, _ status: InstanceStatus, apps: Int)
@@ -27,6 +29,14 @@ package struct Census: Sendable {
             self.apps += apps
             return self == Count()
         }
+    }
+
+    /// A zone or an env that nodes have given to instances, and that no node has any more.
+    package struct Stranded: Equatable, Sendable {
+        package enum Kind: String, Sendable { case zone, env }
+
+        package let kind: Kind
+        package let name: String
     }
 
     /// Without an order; sort before showing.
@@ -50,7 +60,37 @@ package struct Census: Sendable {
             return
         }
         let place = Place(of: instance.key)
+        if instance.isPlacedByNode { counts[place, default: Count()].placed += difference }
         let isEmpty = counts[place, default: Count()].add(difference, instance.status, apps: apps)
         if isEmpty { counts[place] = nil }
+    }
+
+    func placedCount(inEnv env: String) -> Int {
+        counts.reduce(0) { $0 + ($1.key.env.elementsEqual(env.utf8) ? $1.value.placed : 0) }
+    }
+
+    /// Any env may be a namespace of Consul, so only the node's former env counts.
+    func stranded(nodeZones: [String], formerEnv: String?) -> [Stranded] {
+        let zones = counts.filter { $0.value.placed > 0 }.keys.map {
+            String(decoding: $0.zone, as: UTF8.self)
+        }
+        var found = Set(zones).subtracting(nodeZones).sorted().map {
+            Stranded(kind: .zone, name: $0)
+        }
+        if let formerEnv, placedCount(inEnv: formerEnv) > 0 {
+            found.append(Stranded(kind: .env, name: formerEnv))
+        }
+        return found
+    }
+}
+
+extension Instance {
+    /// The metadata key that every instance of Eureka has.
+    package static let eurekaKey = "discovery.eureka"
+
+    var isPlacedByNode: Bool {
+        content.hasReservedKey && !key.isOfMachine
+            && (content.value(for: ExternalIDs.hostsKey) != nil
+                || content.value(for: Self.eurekaKey) != nil)
     }
 }

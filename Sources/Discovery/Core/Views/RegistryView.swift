@@ -12,12 +12,17 @@ package final class RegistryView: Sendable {
 
     /// In no particular order. An instance that registered anew during the copy may be there twice.
     package let rows: [Row]
+    /// Registered, but in no list for consumers.
+    package let unlisted: [Row]
     /// Each snapshot has a greater number than the one before.
     package let number: Int
     package let attachment: (any ViewAttachment)?
 
-    package init(rows: [Row], number: Int = 0, attachment: (any ViewAttachment)? = nil) {
+    package init(
+        rows: [Row], unlisted: [Row] = [], number: Int = 0, attachment: (any ViewAttachment)? = nil
+    ) {
         self.rows = rows
+        self.unlisted = unlisted
         self.number = number
         self.attachment = attachment
     }

@@ -43,6 +43,8 @@ struct ZoneGroup: Sendable {
     var capacity = Int32(ZoneShape.fullCapacity)
     private var waitingCount = 0
     private var isWeighed = false
+    /// The sum of the weights that polls show. 0 unless `weigh` has asked for it.
+    private(set) var listedWeight: Int64 = 0
 
     init(name: [UInt8]) { self.name = name }
 
@@ -65,7 +67,7 @@ struct ZoneGroup: Sendable {
 
     mutating func weigh(_ isOn: Bool) {
         if isOn == exchange(&isWeighed, with: isOn) { return }
-        (up, healthy) = (Serving(), Serving())
+        (up, healthy, listedWeight) = (Serving(), Serving(), 0)
         for member in members where member.instance.status == .up { serve(member.instance, by: 1) }
     }
 
@@ -126,6 +128,10 @@ struct ZoneGroup: Sendable {
     private mutating func serve(_ instance: Instance, by difference: Int) {
         let weight = isWeighed ? Int64(difference) * instance.boundedWeight : 0
         (up.count, up.weight) = (up.count + difference, up.weight + weight)
+        if isWeighed {
+            listedWeight +=
+                Int64(difference) * (instance.shapedWeight?.value ?? instance.boundedWeight)
+        }
         guard instance.standing == .healthy else { return }
         (healthy.count, healthy.weight) = (healthy.count + difference, healthy.weight + weight)
     }

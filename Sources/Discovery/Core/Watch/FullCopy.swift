@@ -21,6 +21,7 @@ struct FullCopy {
     private var waiting: [Request] = []
     private var served: [Request] = []
     private var rows: [RegistryView.Row] = []
+    private var unlisted: [RegistryView.Row] = []
     /// The first app whose copy has not begun, and what is left of the app before it.
     private var nextApp = 0
     private var blocks: [[ZoneGroup.Member]] = []
@@ -49,12 +50,12 @@ struct FullCopy {
         }
         guard copyNextRows(of: registry) else { return }
         let view = RegistryView(
-            rows: rows, number: number,
+            rows: rows, unlisted: unlisted, number: number,
             attachment: registry.makeAttachment?(rows.count))
         for request in served {
             step.respond(to: request.id, request.outcome?(view) ?? .everything(view))
         }
-        (served, rows, nextApp, number) = ([], [], 0, number + 1)
+        (served, rows, unlisted, nextApp, number) = ([], [], [], 0, number + 1)
         pausedUntil = step.now + view.rows.count * Self.pausePerRow
     }
 
@@ -67,7 +68,11 @@ struct FullCopy {
                 work -= block.count
             } else if nextApp < registry.apps.count {
                 for zone in registry.apps[nextApp].zones { blocks += zone.blocks }
-                (nextApp, work) = (nextApp + 1, work - 1)
+                for instance in registry.apps[nextApp].unlisted.values {
+                    unlisted.append(.init(instance: instance, renewed: instance.registered))
+                }
+                work -= 1 + registry.apps[nextApp].unlisted.count
+                nextApp += 1
             } else {
                 return true
             }

@@ -31,6 +31,9 @@ struct Readiness {
     private var isBehindClients = false
     /// Whether a client was given a catalog with an app, and so has a reason to ask for deltas.
     private var hasGivenCatalog = false
+    /// Whether each peer is reachable and has been compared with. Kept up only until `isComplete`.
+    var isInStepWithPeers = false
+    private var hasPaused = false
 
     init(settings: NodeSettings, at now: Moment) {
         (lease, began) = (settings.lease, now.wall)
@@ -71,14 +74,21 @@ struct Readiness {
 
     /// Whether a client may hear that its list has become empty.
     @inline(__always)
-    func mayTakeListAway(from waiter: Waiter, at now: Instant) -> Bool {
-        isComplete(at: now) && !withholdsEmpty(from: waiter, at: now)
+    func mayTakeListAway(_ latest: Int64, from waiter: Waiter, at now: Instant) -> Bool {
+        isComplete(at: now) && !withholdsEmpty(from: waiter, at: now) || knowsList(latest)
+    }
+
+    /// Whether this node has had all instances of the list with this timestamp. The node may lack
+    /// other instances, but what has left such a list was removed.
+    func knowsList(_ latest: Int64) -> Bool {
+        isInStepWithPeers && !hasPaused && !isCopying && latest > 0
+            && (hasRestoredAll || !LatestTimestamp.isEarlier(latest, than: began.nanoseconds))
     }
 
     /// `latest`: the client's timestamp; 0 if it shows no list.
     @inline(__always)
     func mayReportEmpty(to latest: Int64, at now: Instant) -> Bool {
-        latest <= 0 || (isComplete(at: now) && !withholdsEmpty(at: now))
+        latest <= 0 || (isComplete(at: now) && !withholdsEmpty(at: now)) || knowsList(latest)
     }
 
     /// Whether a held wait may hear that its last instance has gone. A client with this node's own
@@ -120,7 +130,9 @@ struct Readiness {
         if protectedUntil.take() != nil { step.log(.startupProtectionEnded) }
     }
 
-    mutating func noteLongPause(at now: Instant) { completeFrom = now.addingSaturated(lease) }
+    mutating func noteLongPause(at now: Instant) {
+        (completeFrom, hasPaused) = (now.addingSaturated(lease), true)
+    }
 
     mutating func advance(in step: inout Step) {
         if copyDeadline ?? .max <= step.now { copyDeadline = nil }

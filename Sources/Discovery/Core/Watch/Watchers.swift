@@ -9,6 +9,7 @@ struct Waiter {
     var includesUnchanged = false
     var isCompressed = false
     var endsWithList = false
+    var endsAtRestart = false
     /// Whether the client may hold a list that an empty start has lost; see `Readiness`.
     var mayHoldLostList = true
     /// The apps that the caller may not read, each with the number of subscriptions before it.
@@ -46,6 +47,8 @@ struct Watchers<Topic: SlabIndex> {
         /// The topic is `infra.discovery`: its nodes are shown whatever zone and env the
         /// client names.
         let isNodesApp: Bool
+        /// `App.restarts` when the poll was parked.
+        var restarts: UInt16 = 0
         /// The next subscription of the same waiter.
         var nextOfWaiter = noLink
         var next = noLink

@@ -50,6 +50,14 @@ extension Watches {
         return catalog(index, registry, at: now)
     }
 
+    mutating func readCatalogAsItIs(of env: [UInt8], _ registry: Registry, at now: Instant)
+        -> Outcome
+    {
+        let index = catalogs.ensure(env)
+        defer { catalogs.tidy(index) }
+        return catalog(index, registry, at: now)
+    }
+
     /// If the changes do not lead to the node's catalog, the client takes that instead. After an
     /// empty start it would lose each app that has not registered again.
     mutating func readChanges(of env: [UInt8], _ registry: Registry, at now: Instant) -> Outcome {

@@ -38,7 +38,9 @@ extension Watches {
         _ app: AppIndex, since latest: Int64, _ zone: [UInt8]?, _ waiter: Waiter,
         _ registry: borrowing Registry, at now: Instant
     ) -> Bool {
-        guard latest > 0, readiness.mayTakeListAway(from: waiter, at: now) else { return false }
+        guard latest > 0, readiness.mayTakeListAway(latest, from: waiter, at: now) else {
+            return false
+        }
         let held = registry.apps[Int(app)]
         return held.count(in: zone, waiter.statuses) == 0
             && LatestTimestamp.differ(held.latest(in: zone), latest)

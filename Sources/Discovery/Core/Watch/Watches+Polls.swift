@@ -35,7 +35,9 @@ extension Watches {
             request: id, zone: batch.zone(of: filter), statuses: filter.statuses,
             includesUnchanged: wait.options.contains(.includesUnchanged),
             isCompressed: wait.options.contains(.isCompressed),
-            endsWithList: wait.options.contains(.endsWithList), deadline: now.addingSaturated(hold))
+            endsWithList: wait.options.contains(.endsWithList),
+            endsAtRestart: wait.options.contains(.endsAtRestart),
+            deadline: now.addingSaturated(hold))
         for index in apps {
             let asked = batch.askedApps[index]
             let target = target(of: asked, batch, registry)
@@ -117,6 +119,7 @@ extension Watches {
         var missing: [MissingApp] = []
         let withholds =
             readiness.withholdsEmpty(from: waiter, at: now) && !options.contains(.hasOwnList)
+            && !polledApps.allSatisfy { readiness.knowsList($0.latest) }
         if !hasInstance, options.contains(.needsInstance) {
             if withholds { return .notReady }
             for polled in polledApps { missing.append(MissingApp(batch.appKey(polled.key))) }
@@ -130,7 +133,8 @@ extension Watches {
                 let key = batch.appKey(polled.key)
                 if withholds, isChanged { return .notReady }
                 let wasListed =
-                    polled.latest > 0 && readiness.mayTakeListAway(from: waiter, at: now)
+                    polled.latest > 0
+                    && readiness.mayTakeListAway(polled.latest, from: waiter, at: now)
                 if isChanged || (wasListed && !polled.isHidden) {
                     _ = list.add(registry.emptyView(of: key, at: now))
                 } else {
@@ -209,7 +213,8 @@ extension Watches {
                 Subscription(
                     topic: app, latest: polled.latest,
                     latestHere: isPending ? polled.latest : latest,
-                    base: polled.base, hadInstances: count > 0, isNodesApp: polled.isNodesApp))
+                    base: polled.base, hadInstances: count > 0, isNodesApp: polled.isNodesApp,
+                    restarts: registry.apps[Int(app)].restarts))
             if polled.takesDeltas { keepHistory(of: app, &registry, at: now) }
         }
         polls.park(waiter, subscriptions, at: now)

@@ -127,7 +127,11 @@ extension Watches {
         let app = Int(subscription.topic)
         let latest = registry.apps[app].latest(in: zone)
         guard LatestTimestamp.differ(latest, subscription.latest), latest != subscription.latestHere
-        else { return false }
+        else {
+            return waiter.endsAtRestart && subscription.hadInstances
+                && latest == subscription.latest
+                && registry.apps[app].restarts != subscription.restarts
+        }
         return registry.apps[app].count(in: zone, waiter.statuses) > 0
             || subscription.hadInstances
                 && (!waiter.mayHoldLostList

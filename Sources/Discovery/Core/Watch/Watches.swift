@@ -19,6 +19,7 @@ struct Watches {
     var readiness: Readiness
     var polls: Watchers<AppIndex>
     var throttle = WatchThrottle()
+    private var restarts = RestartQueue()
     var catalogs: Catalogs
     /// Requests whose clients have gone, and which may still be among the polls.
     var hungUp = Queue<RequestID>()
@@ -54,6 +55,7 @@ struct Watches {
         var due = earlier(polls.nextDue, throttle.nextDue)
         if catalogs.isWatched { due = earlier(due, catalogs.watchers.nextDue) }
         due = earlier(due, earlier(catalogs.viewsEnd, fullCopy.nextDue))
+        if !restarts.isEmpty { due = earlier(due, restarts.nextDue) }
         return earlier(due, earlier(readiness.nextDue, aging.first?.due))
     }
 
@@ -62,6 +64,10 @@ struct Watches {
         let now = step.now
         readiness.advance(in: &step)
         while let app = throttle.popDue(at: now) { polls.release(app, at: now) }
+        while !restarts.isEmpty, let app = restarts.popDue(at: now) {
+            registry.noteRestart(in: app)
+            polls.changed(app, at: now)
+        }
         expirePolls(&registry, in: &step)
         if let end = catalogs.viewsEnd, end <= now { catalogs.dropViews() }
         while let views = aging.first, views.due <= now {
@@ -105,6 +111,10 @@ struct Watches {
         registry.change(app, version: version)
         polls.changed(app, at: now)
         catalogs.update(app, registry.apps[Int(app)], version: version, at: now)
+    }
+
+    mutating func noteRestart(in app: AppIndex, at now: Instant) {
+        if polls.isWatched(app) { restarts.add(app, at: now) }
     }
 
     mutating func schedule(_ scheduled: Scheduled, _ registry: inout Registry, at now: Instant) {
@@ -175,6 +185,8 @@ struct Watches {
                 in: &step)
         case .catalog(let env, _) where query.isOfOwnApps:
             return readOwnCatalog(of: env, partial: query.acceptsPartial, registry, at: step.now)
+        case .catalog(let env, _) where query.isOfProvider:
+            return readCatalogAsItIs(of: env, registry, at: step.now)
         case .catalog(let env, let latest):
             return readCatalog(id, of: env, since: latest, query.wait, registry, in: &step)
         case .changes(let env): return readChanges(of: env, registry, at: step.now)

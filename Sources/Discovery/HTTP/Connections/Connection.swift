@@ -138,6 +138,7 @@ internal import Glibc
         guard lastReply == 0, bytes.starts(with: StreamServer.greeting),
             loop.delegate?.servesStreams(on: listener.position) == true
         else { return refuse(violation) }
+        if loop.delegate?.turnsAway(source) == true { return close() }
         (state, partial) = (.multiplexed, nil)
         streams = StreamServer(self)
         streams?.take(bytes.span)

@@ -10,7 +10,7 @@ package struct HTTPLimits: Sendable, Equatable {
     /// clients wait for a connection.
     package var sourcePercentMax = 25
     /// Bytes of a request line and headers together, and of trailers. Over it: 400 and close.
-    package var headBytesMax = 16 * 1024
+    package var headBytesMax = 64 * 1024
     /// Bytes of a request body without its framing. Over it: 413 and close.
     package var bodyBytesMax = 256 * 1024
     /// From a head's first byte (or from accept) to its last. Over it: 400 and close, or only close

@@ -13,6 +13,9 @@ package protocol LoopDelegate: AnyObject {
     /// Whether the listener at this position takes HTTP/2. By default none does.
     func servesStreams(on listener: Int) -> Bool
 
+    /// Whether a new connection with HTTP/2 is closed before its handshake. By default none is.
+    func turnsAway(_ source: SourceAddress) -> Bool
+
     /// A client has begun a gRPC call. Give the stream a handler, or finish it.
     func opened(_ stream: GRPCStream, _ head: GRPCHead)
 
@@ -34,6 +37,7 @@ package protocol LoopDelegate: AnyObject {
 
 extension LoopDelegate {
     package func servesStreams(on listener: Int) -> Bool { false }
+    package func turnsAway(_ source: SourceAddress) -> Bool { false }
     package func opened(_ stream: GRPCStream, _ head: GRPCHead) {}
     package func connectionEnded(_ id: UInt32, byClient: Bool) {}
     package func received(_ message: Span<UInt8>, from sender: MessageSender) {}

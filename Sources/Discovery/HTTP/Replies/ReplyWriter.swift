@@ -16,7 +16,8 @@ package final class ReplyHead: Sendable {
     fileprivate let isGzipped: Bool
 
     /// `headers` must not contain Date, Content-Length, Vary or Connection: the writer adds them.
-    /// A control byte in a text is a programming error and traps.
+    /// An empty `contentType` is left out. A control byte in a text is a programming error and
+    /// traps.
     package init(
         status: Int, reason: String, contentType: String,
         headers: [(name: String, value: String)] = [], closes: Bool = false
@@ -25,7 +26,7 @@ package final class ReplyHead: Sendable {
         self.status = status
         (self.closes, isGzipped) = (closes, false)
         hasBody = status != 204 && status != 304
-        let type = hasBody ? [("Content-Type", contentType)] : []
+        let type = hasBody && !contentType.isEmpty ? [("Content-Type", contentType)] : []
         let line = "HTTP/1.1 \(status) \(reason)"
         text = headLines(line, type + headers) + "Date: ".utf8
     }

@@ -104,11 +104,11 @@ package final class BilibiliDecoder {
 extension Route {
     fileprivate var kind: Operation.Kind {
         switch self {
-        case .register: .register
+        case .register, .edit: .register
         case .renew: .renew
         case .cancel: .cancel
         case .set: .set
-        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance: .query
+        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .search, .imported: .query
         case .nodes: .nodes
         case .exchange: .exchange
         case .drain, .undrain: .drain
@@ -118,6 +118,8 @@ extension Route {
         case .orders: .orders
         case .events: .events
         case .consumers: .consumers
+        case .status: .status
+        case .registered, .unchecked: .examine
         }
     }
 }

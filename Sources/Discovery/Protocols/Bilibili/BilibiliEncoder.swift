@@ -55,7 +55,7 @@ struct BilibiliEncoder: ResponseEncoder {
         case .poll: poll
         case .polls: polls
         case .deltas: deltas
-        case .balance, .liveness, .registered: make(format)
+        case .balance, .liveness, .registered, .held: make(format)
         }
     }
 

@@ -26,9 +26,15 @@ package struct BilibiliProtocol: RegistryProtocol {
             "openapi", [.get], "/discovery/openapi.json", .query,
             encoder: AnyEncoder(StatusEncoder())
         ) { _, _, _ in .response(Self.openAPI) }
-        let status = StatusQuery.route(at: NodeStatus.path, in: context)
-        return Route.allCases.map { decoder.route($0, at: $0.path) }
-            + [ImportedQuery.route, SearchQuery.route(in: context), status, file]
+        let routes = Route.allCases.map { route in
+            switch route {
+            case .status: StatusQuery.route(at: route.path, in: context)
+            case .search: SearchQuery.route(in: context)
+            case .imported: ImportedQuery.route
+            default: decoder.route(route, at: route.path)
+            }
+        }
+        return routes + [file]
     }
 
     private static let openAPI = makeOpenAPI()

@@ -11,7 +11,8 @@ struct ImportedQuery: ResponseEncoder {
 
     static var route: HTTPRoute {
         var route = HTTPRoute(
-            "imported", [.get], Imports.path, .query, encoder: BilibiliEncoder.shared(for: .plain)
+            "imported", [.get], Route.imported.path, .query,
+            encoder: BilibiliEncoder.shared(for: .plain)
         ) {
             request, _, _ throws(Rejection) in
             let parameters = Parameters(queryOf: request)

@@ -10,10 +10,11 @@ struct SearchQuery: ResponseEncoder {
 
     static func route(in context: ProtocolContext) -> HTTPRoute {
         let plain = BilibiliEncoder.shared(for: .plain)
-        var route = HTTPRoute("search", [.get], InstanceSearch.path, .query, encoder: plain) {
+        var route = HTTPRoute("search", [.get], Route.search.path, .query, encoder: plain) {
             request, _, _ throws(Rejection) in
             let parameters = Parameters(queryOf: request)
             let env = try parameters.name("env")
+            let isEverywhere = parameters.text("all_envs") == "true"
             if env.isEmpty { throw Rejection("env is required") }
             var query = SearchQuery()
             query.search.appids = Set(
@@ -23,7 +24,8 @@ struct SearchQuery: ResponseEncoder {
             if let address = parameters.text("address") { query.search.require(address: address) }
             let states = try parameters.names("state", countMax: 64)
             try query.search.require(states: states.map { String(decoding: $0, as: UTF8.self) })
-            return .operation(.query(Query(.catalog(env: env))), AnyEncoder(query))
+            let scope: Query.Scope = isEverywhere ? .allCatalogs : .catalog(env: env)
+            return .operation(.query(Query(scope)), AnyEncoder(query))
         }
         route.refusesUnknownToken = true
         return route

@@ -5,7 +5,8 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// What an agent says of its own services. Only the caller's are listed, because scripts remove all
-/// that an agent lists.
+/// that an agent lists. Providers register what is missing here, so a node that is not ready says
+/// what it has.
 extension ConsulAgent {
     private var scope: AgentList.Scope {
         AgentList.Scope(
@@ -22,14 +23,18 @@ extension ConsulAgent {
     }
 
     private func list(_ list: AgentList) throws(Rejection) -> Decoded {
-        .operation(.query(Query(.catalog(env: try caller.env()))), AnyEncoder(list))
+        var query = Query(.catalog(env: try caller.env()))
+        query.isOfProvider = true
+        return .operation(.query(query), AnyEncoder(list))
     }
 
     func read(service id: String) throws(Rejection) -> Decoded {
         let (hash, hold) = (
             caller.query.text("hash").flatMap { UInt64($0, radix: 16) }, try caller.hold
         )
-        return try find(.service(id), orElse: { _ in .text(404, Self.unknown(service: id)) }) {
+        return try find(
+            .service(id), isForRead: true, orElse: { _ in .text(404, Self.unknown(service: id)) }
+        ) {
             instance, _ in
             let wait = ContentHashWait(known: hash ?? .zero, hold: hash == nil ? .zero : hold)
             return .blocking(
@@ -43,7 +48,8 @@ extension ConsulAgent {
                 status: 404, contentType: isText ? ResponseHead.text : ConsulList.contentType),
             SharedBody(isText ? Array(Self.unknown(service: id).utf8) : ServiceHealth.unknown.bytes)
         )
-        return try find(.service(id), orElse: { _ in .response(missing) }) { instance, batch in
+        return try find(.service(id), isForRead: true, orElse: { _ in .response(missing) }) {
+            instance, batch in
             let list = AgentList.health(ofService: instance.key, scope, isText: isText)
             return .operation(
                 .query(Watched.app(instance.key.app).query(hold: .zero, in: &batch)),

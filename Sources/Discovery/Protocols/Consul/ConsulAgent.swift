@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The settings of the rule for IDs.
@@ -31,7 +32,8 @@ struct ConsulAgent {
     }
 
     func find(
-        _ id: ConsulID, orElse missing: @escaping (LookupResult) throws(Rejection) -> Decoded,
+        _ id: ConsulID, isForRead: Bool = false,
+        orElse missing: @escaping (LookupResult) throws(Rejection) -> Decoded,
         then step: @escaping Step
     ) throws(Rejection) -> Decoded {
         .lookup(.id(try idQuery(id, .other))) { found, batch throws(Rejection) in
@@ -41,7 +43,7 @@ struct ConsulAgent {
             {
                 return try step(instance, &batch)
             }
-            try Self.checkAbsent(id, found)
+            if !isForRead || found.isAmbiguous { try Self.checkAbsent(id, found) }
             return try missing(found)
         }
     }
@@ -144,6 +146,9 @@ struct ConsulAgent {
         // A heartbeat does not wait until the node is ready: the refusal is what fills it.
         return .lookup(.id(asked)) { found, batch in
             guard let instance = found.instance, instance.index(ofCheck: asked.id) != nil else {
+                if !found.isComplete || found.withholdsEmptyUntil > Clocks.now.monotonic {
+                    context.refusedProviders.note(caller.program, at: Clocks.now.monotonic)
+                }
                 return .text(
                     500,
                     "CheckID \"\(Message.quote(id))\" does not have associated TTL, for this caller"

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The machine that a request comes from, and the parameters that many routes take.
@@ -10,12 +11,19 @@ struct ConsulCaller {
     let address: String
     /// Whether a proxy has passed the request on that is not in `httpServer.trusted_proxies`.
     private(set) var isProxy = false
+    private var userAgent: UInt64 = 0
+
+    /// Tells the programs of a machine apart, as far as their libraries differ.
+    var program: UInt64 { ByteHash.join(ByteHash.common.wide(address.utf8.span), userAgent) }
 
     init(_ request: borrowing Request, _ context: ProtocolContext) {
         let address = request.clientAddress
         self.init(address: address, query: Parameters(queryOf: request), context)
         let header = request.withHeader("X-Forwarded-For") { value -> [UInt8] in
             if let value { value.copied } else { [] }
+        }
+        userAgent = request.withHeader("User-Agent") { value in
+            if let value { ByteHash.common.wide(value) } else { 0 }
         }
         // A proxy on the client's own machine names loopback, or that machine.
         let last = String(decoding: header, as: UTF8.self).split { $0 == "," || $0 == " " }.last

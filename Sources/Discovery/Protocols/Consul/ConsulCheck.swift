@@ -82,7 +82,7 @@ extension ConsulCheck {
             report = start == .passing ? nil : Report(start, output: nil)
             return
         }
-        guard let interval, ttl == nil, targets == 1 else {
+        guard let interval, ttl == nil, targets > 0 else {
             throw Rejection(
                 "Invalid check: it needs either TTL, or Interval with HTTP, TCP or GRPC")
         }

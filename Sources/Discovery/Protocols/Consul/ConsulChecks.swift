@@ -11,7 +11,7 @@ struct ConsulChecks {
     var fixed: [FixedCheck] = []
 
     private static let checksKey = "discovery.consul.checks"
-    static let fixedKey = "discovery.consul.fixed"
+    static let fixedKey = MachineRecords.fixedChecksKey
     static let reportsKey = Orders.reportsKey
     /// Consul removes nothing sooner.
     private static let removalMillisecondsMin = 60_000

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 
 /// An instance as Consul lists it: a node, a service on it, and the checks of both.
 struct ConsulEntry {
@@ -30,6 +31,10 @@ struct ConsulEntry {
         /// False if a client of Consul has sent no `Meta`.
         var hasMeta = true
         var index: Int64 = 1
+        /// See `ConsulRecord`.
+        var sentAddress: String?
+        var ports: [ConsulRecord.NamedPort] = []
+        var locality: [String: String]?
     }
 
     var node: ConsulNode
@@ -85,7 +90,21 @@ extension ConsulEntry {
                 isAddressImplied: record.isAddressImplied ?? false,
                 isConnectNative: record.isConnectNative ?? false,
                 hasMeta: !meta.isEmpty || record.lacksMeta != true))
+        (service.sentAddress, service.ports, service.locality) = (
+            record.sentAddress, record.ports ?? [], record.locality
+        )
         hasAgent = node.isExternal != true
+        // An agent adds these to a service with an IP address.
+        if hasAgent, record.isAddressImplied != true, record.sentAddress == nil,
+            IPAddress(record.address) != nil
+        {
+            for network in ["lan", "wan"] {
+                let name = network + (record.address.contains(":") ? "_ipv6" : "_ipv4")
+                service.taggedAddresses[name] =
+                    service.taggedAddresses[name]
+                    ?? .init(address: record.address, port: record.port)
+            }
+        }
         isAway = ExternalIDs(instance.content)?.hosts.count != 1
         let host = hasAgent ? record.address : node.name
         for other in instance.conditions.machine?.records ?? [] {
@@ -97,6 +116,8 @@ extension ConsulEntry {
                 node.meta = described.meta
             }
         }
+        let hosts = ExternalIDs(instance.content)?.hosts.map { String(decoding: $0, as: UTF8.self) }
+        node.otherAddress = hosts?.first { IPAddress($0) != nil }
     }
 
     private init(
@@ -115,6 +136,7 @@ extension ConsulEntry {
                 id: "\(facts.appid):\(facts.hostname)", name: facts.appid, tags: facts.tags,
                 address: first.host, port: first.port, meta: meta, weights: (weight, weight),
                 taggedAddresses: Dictionary(tagged) { first, _ in first }))
+        node.otherAddress = facts.addresses.all.first(where: \.isIP)?.host
     }
 
     /// With the weight that its client has sent.
@@ -153,13 +175,24 @@ extension ConsulEntry.Service {
         let tagged = taggedAddresses.mapValues {
             ConsulValue.record(["Address": .text($0.address), "Port": .integer(Int64($0.port))])
         }
-        return [
+        var fields: [String: ConsulValue] = [
             "Kind": .text(""), "ID": .text(id), "Service": .text(name), "Tags": .texts(tags),
-            "Address": .text(address), "Port": .integer(Int64(port)), "Meta": .texts(meta),
+            "Address": .text(sentAddress ?? address), "Port": .integer(Int64(port)),
+            "Meta": .texts(meta),
             "Weights": .record([
                 "Passing": .integer(weights.passing), "Warning": .integer(weights.warning),
             ]), "TaggedAddresses": .map(tagged), "EnableTagOverride": .boolean(enableTagOverride),
         ]
+        fields["Locality"] = locality.map { .record($0.mapValues(ConsulValue.text)) }
+        if ports.isEmpty { return fields }
+        fields["Ports"] = .list(
+            ports.map {
+                .record([
+                    "Name": .text($0.name), "Port": .integer(Int64($0.port)),
+                    "Default": .boolean($0.isDefault),
+                ])
+            })
+        return fields
     }
 
     fileprivate var connect: ConsulValue {

@@ -181,7 +181,8 @@ extension ResponseHead {
     /// Go's client reads the index only if the other two headers are there.
     convenience init(consul status: Int, _ version: ListVersion) {
         self.init(
-            status: status, contentType: ConsulList.contentType,
+            status: status,
+            contentType: status == 404 ? ResponseHead.empty : ConsulList.contentType,
             headers: [
                 ("X-Consul-Index", "\(version.index)"), ("X-Consul-Knownleader", "true"),
                 ("X-Consul-Lastcontact", "0"),

@@ -22,8 +22,8 @@ struct ConsulKeys {
             + "ServiceName ServiceTags Type Definition ExposedPort " + tenancy)
 
     static let service = ConsulKeys(
-        "Kind ID Name Service Tags Address TaggedAddresses Port SocketPath Meta EnableTagOverride "
-            + "Proxy Connect Locality ContentHash Datacenter " + tenancy,
+        "Kind ID Name Service Tags Address TaggedAddresses Port Ports SocketPath Meta "
+            + "EnableTagOverride Proxy Connect Locality ContentHash Datacenter " + tenancy,
         ["Check": check, "Checks": check, "Weights": weights])
 
     static let catalog = ConsulKeys(

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 
 /// A machine as Consul's clients see it. Its records and services store this form.
 struct ConsulNode: Codable, Hashable {
@@ -11,6 +12,13 @@ struct ConsulNode: Codable, Hashable {
     var taggedAddresses: [String: String]?
     /// Registered through the catalog: no agent runs there.
     var isExternal: Bool?
+    /// An IP address of the machine, in case `address` is a name. Not stored.
+    var otherAddress: String?
+
+    private enum CodingKeys: CodingKey { case name, address, id, meta, taggedAddresses, isExternal }
+
+    /// The dummy address of RFC 7600, for a machine of which no IP address is known.
+    private static let dummyAddress = "192.0.0.8"
 
     /// The metadata key in a machine record.
     static let key = "discovery.consul.node"
@@ -45,6 +53,10 @@ struct ConsulNode: Codable, Hashable {
     }
 
     func value(in zone: String) -> ConsulValue {
+        // An agent has an IP address. Micronaut resolves this field, and one bad name costs it all.
+        let address =
+            isExternal == true || IPAddress(address) != nil
+            ? address : otherAddress ?? Self.dummyAddress
         let family = address.contains(":") ? "_ipv6" : "_ipv4"
         let names = isExternal == true ? [] : ["lan", "wan", "lan" + family, "wan" + family]
         let usual = Dictionary(names.map { ($0, address) }) { $1 }

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A JSON object as Consul reads it: keys match in any case and with or without underscores, and

@@ -1,7 +1,8 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// What an HTTP, TCP or gRPC check of Consul's calls, and what it sends.
+/// What an HTTP, TCP or gRPC check of Consul's calls, and what it sends. Of several targets, HTTP
+/// counts before TCP, and TCP before GRPC.
 struct ConsulProbe {
     var check: Check
     /// With the password of the URL and the body: all that may be secret.
@@ -12,7 +13,7 @@ struct ConsulProbe {
         if let http = try object.text("HTTP") {
             url = Array(http.utf8)
             check = try Self.target(url, "HTTP must be a URL like http://host:80/path", \.isHTTP)
-        } else if let grpc = try object.text("GRPC") {
+        } else if let grpc = try object.text("GRPC"), !object.has("TCP") {
             // The name of a service is any text, and no URL.
             let escaped = grpc.flatMap { ["%": "%25", "#": "%23"][$0] ?? String($0) }
             url = Array(

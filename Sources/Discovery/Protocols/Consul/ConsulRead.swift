@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A query for a list: what it asks the node, and how the outcome is to be listed.
@@ -11,6 +12,8 @@ struct ConsulRead {
     private let index: Int64
     private var hold: TimeSpan
     private let isOwnZone: Bool
+    /// See `ProtocolContext.refusedProviders`.
+    private let isOfProvider: Bool
 
     /// The other apps that the tag and the name may mean, each with the rest of the tag.
     /// consul-template reads `demo.hello` as the tag `demo` of the service `hello`.
@@ -45,6 +48,9 @@ struct ConsulRead {
         }
         (index, hold) = (try Self.index(query), try caller.hold)
         isOwnZone = list.zone == caller.zone
+        isOfProvider =
+            kind == .services && index == 0
+            ? context.refusedProviders.take(caller.program, at: Clocks.now.monotonic) : false
         if app == nil, isOwnZone, list.name == caller.node.name { list.agent = caller.node }
         try narrow(by: query, state: path.text("state"))
     }
@@ -145,7 +151,9 @@ struct ConsulRead {
     private func read(_ watched: Watched, _ batch: inout Batch, _ encoders: EncoderPool) -> Decoded
     {
         if index == 0 {
-            return .operation(.query(watched.query(hold: hold, in: &batch)), encoders.shared(list))
+            var query = watched.query(hold: hold, in: &batch)
+            query.isOfProvider = isOfProvider
+            return .operation(.query(query), encoders.shared(list))
         }
         if list.kind == .keys {
             return .blocking(watched, KeyWait(hold: hold), encoders.shared(list))

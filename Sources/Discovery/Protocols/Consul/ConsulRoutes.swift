@@ -160,7 +160,7 @@ private struct ConsulWriteEncoder: ResponseEncoder {
     /// unregistered without a word. Malformed ones have had their 400 before.
     let isRegister: Bool
 
-    private static let done = ResponseHead(status: 200, contentType: ResponseHead.text)
+    private static let done = ResponseHead(status: 200, contentType: ResponseHead.empty)
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
         switch outcome {

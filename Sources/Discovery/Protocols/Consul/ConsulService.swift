@@ -21,6 +21,16 @@ struct ConsulRecord: Codable {
     var lacksMeta: Bool?
     /// Nil if the machine is named by the address of the service.
     var node: ConsulNode?
+    /// The `Address` as it was sent, if that has a scheme or a port.
+    var sentAddress: String?
+    var ports: [NamedPort]?
+    var locality: [String: String]?
+
+    struct NamedPort: Codable {
+        let name: String
+        let port: UInt16
+        let isDefault: Bool
+    }
 
     static let key = "discovery.consul"
 
@@ -104,6 +114,11 @@ struct ConsulService {
         record.isConnectNative = isNative ? true : nil
         hosts = host ?? ExternalIDs.hosts(address: record.address, machine: node.address)
         place = host ?? record.address
+        if let sent = try object.text("Address"), Self.parts(ofAddress: sent) != nil {
+            record.sentAddress = sent
+        }
+        try readPorts(object)
+        try readLocality(object)
         try readWeights(object)
         try readTaggedAddresses(object)
     }
@@ -115,14 +130,47 @@ struct ConsulService {
     private static func address(in object: ConsulObject) throws(Rejection) -> String? {
         guard let address = try object.text("Address") else { return nil }
         let host =
-            address.first == "[" && address.last == "]"
-            ? String(address.dropFirst().dropLast()) : address
+            parts(ofAddress: address).map { String(decoding: $0.host, as: UTF8.self) }
+            ?? (address.first == "[" && address.last == "]"
+                ? String(address.dropFirst().dropLast()) : address)
         guard isAddress(host) else {
             throw Rejection(
                 "Invalid service address: \(object.path(of: "Address")) must be an IP address or a "
                     + "host name at which others reach it, got \(Message.quote(address))")
         }
         return host
+    }
+
+    /// Nil unless the address has a scheme or a port, as in `host:80` and `http://host`.
+    private static func parts(ofAddress address: String) -> URLParts? {
+        guard !InstanceFacts.isHost(address), !address.contains(where: \.isWhitespace),
+            !address.contains("@")
+        else { return nil }
+        return URLParts(Array(address.utf8))
+    }
+
+    private mutating func readPorts(_ object: ConsulObject) throws(Rejection) {
+        let ports = try object.objects("Ports").map { port throws(Rejection) in
+            guard let name = try port.name("Name"),
+                let number = try port.integer("Port", in: 1...65_535)
+            else { throw Rejection("Invalid port: \(port.path) needs a Name and a Port") }
+            return ConsulRecord.NamedPort(
+                name: name, port: UInt16(number), isDefault: try port.flag("Default"))
+        }
+        if ports.isEmpty { return }
+        let defaults = ports.filter(\.isDefault)
+        guard defaults.count == 1, [0, defaults[0].port].contains(record.port) else {
+            throw Rejection(
+                "Invalid Ports: exactly one must be the Default, and Port must not differ from it")
+        }
+        (record.ports, record.port) = (ports, defaults[0].port)
+    }
+
+    private mutating func readLocality(_ object: ConsulObject) throws(Rejection) {
+        guard let locality = try object.object("Locality"), !locality.isEmpty else { return }
+        record.locality = [
+            "Region": try locality.name("Region") ?? "", "Zone": try locality.name("Zone") ?? "",
+        ]
     }
 
     /// Takes the address, the port and the machine of a service that is registered.
@@ -133,7 +181,9 @@ struct ConsulService {
             throw .unsupported("only its agent can change the address or the port of a service")
         }
         (record.address, record.port, record.node) = (old.address, old.port, old.node)
-        record.isAddressImplied = old.isAddressImplied
+        (record.isAddressImplied, record.sentAddress, record.ports) = (
+            old.isAddressImplied, old.sentAddress, old.ports
+        )
         hosts = held.content.text(for: ExternalIDs.hostsKey) ?? hosts
     }
 
@@ -217,14 +267,27 @@ struct ConsulService {
     private var urls: [String] {
         let tagged = (record.taggedAddresses ?? [:]).values.map(\.address)
             .filter { URLParts(Array($0.utf8))?.scheme.isEmpty == false }.sorted()
-        if record.port == 0 { return tagged.isEmpty ? [record.address] : tagged }
-        let own = tagged.first { url in
-            let parts = URLParts(Array(url.utf8))
-            return parts?.port == record.port
-                && parts?.host.elementsEqual(record.address.utf8) == true
+        let sent = record.sentAddress.flatMap(Self.parts)
+        let sentScheme = sent.flatMap {
+            $0.scheme.isEmpty ? nil : String(decoding: $0.scheme, as: UTF8.self)
         }
-        let scheme = meta["secure"] == "true" ? "https" : "http"
-        return [own ?? InstanceFacts.url(scheme: scheme, host: record.address, port: record.port)]
-            + tagged.filter { $0 != own }
+        // A port in the address counts before `Port`, and `Port` before the scheme's usual port.
+        let hasPort = ["\(record.address):", "]:"].contains {
+            record.sentAddress?.contains($0) == true
+        }
+        let port = hasPort || record.port == 0 ? sent?.port ?? 0 : record.port
+        if port == 0 { return tagged.isEmpty ? [record.address] : tagged }
+        let named = (record.ports ?? []).filter {
+            ["http", "https", "grpc", "grpcs"].contains($0.name)
+        }
+        .map { InstanceFacts.url(scheme: $0.name, host: record.address, port: $0.port) }
+        let others = tagged + named.filter { !tagged.contains($0) }
+        let own = others.first { url in
+            let parts = URLParts(Array(url.utf8))
+            return parts?.port == port && parts?.host.elementsEqual(record.address.utf8) == true
+        }
+        let scheme = sentScheme ?? (meta["secure"] == "true" ? "https" : "http")
+        return [own ?? InstanceFacts.url(scheme: scheme, host: record.address, port: port)]
+            + others.filter { $0 != own }
     }
 }

@@ -5,7 +5,7 @@ internal import DiscoveryWire
 
 /// The state of a check, as lists show it.
 struct HealthCheck {
-    static let machineMaintenanceID = "_node_maintenance"
+    static let machineMaintenanceID = MachineRecords.maintenanceID
     static let serviceMaintenancePrefix = "_service_maintenance:"
 
     var id: String

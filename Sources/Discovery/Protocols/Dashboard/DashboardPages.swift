@@ -42,7 +42,7 @@ struct DashboardPages {
     private var report: NodeReport { inspection.facts.report }
 
     private var steering: JSONTree {
-        TrafficWriter.tree(of: inspection.orders, countMax: Self.rowsMax)
+        API.Rules(inspection.orders, countMax: Self.rowsMax).tree
     }
 
     // MARK: Overview
@@ -74,7 +74,7 @@ struct DashboardPages {
         ]
     }
 
-    private var status: JSONTree { query.node.status(inspection.facts).tree }
+    private var status: JSONTree { query.node.status(inspection.facts).body.tree }
 
     // MARK: Apps
 

@@ -188,7 +188,9 @@ final class AggregatedStream: StreamExchange {
         let target = Result { () throws(Rejection) in try self.target(of: name, for: client) }
         // Listeners and named clusters have a constant version, which names no list.
         let namesList = kind == .endpoints || name == ResourceName.wildcard
-        changes.begun.append(Subscription(name, target, known: namesList ? resumed ?? 0 : 0))
+        var subscription = Subscription(name, target, known: namesList ? resumed ?? 0 : 0)
+        subscription.followsRestarts = client.isGRPC
+        changes.begun.append(subscription)
     }
 
     private func target(of name: Name, for client: Client) throws(Rejection) -> Subscription.Target

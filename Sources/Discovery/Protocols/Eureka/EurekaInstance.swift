@@ -18,10 +18,12 @@ struct EurekaInstance {
     private var override: EurekaStatus?
     /// Whether the status is not simply that of the client's last register.
     private(set) var isModified = false
+    private var evictionMark: Int64 = 0
     /// Milliseconds since 1970.
     private var times: (registered: Int64, up: Int64, updated: Int64, dirty: Int64) = (0, 0, 0, 0)
 
-    init(_ instance: Instance, for format: EurekaFormat) {
+    /// `marksWeight`: lets a node restore the own weight if the provider sends this copy back.
+    init(_ instance: Instance, for format: EurekaFormat, marksWeight: Bool = false) {
         let facts = InstanceFacts(instance)
         let own = instance.shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
         (id, app) = (facts.hostname, facts.appid.uppercased())
@@ -29,13 +31,20 @@ struct EurekaInstance {
         metadata = facts.metadata
         if let weight = instance.shapedWeight?.reduced {
             metadata = metadata.filter { $0.key != "weight" } + [("weight", "\(weight)")]
+            if marksWeight {
+                let sent = facts.metadata.first { $0.key == "weight" }?.value
+                let ownWeight = sent.flatMap { Balancing.validWeight($0.utf8.span) } ?? 0
+                metadata.append((ShapedWeight.markKey, "\(ownWeight) \(weight)"))
+            }
         }
-        // Spring prefers the instances of its own zone by this key.
-        if own == nil, !metadata.contains(where: { $0.key == "zone" }) {
-            metadata.append(("zone", facts.zone))
+        if own == nil {
+            metadata += Self.expectedMetadata(of: facts).filter { new in
+                !new.value.isEmpty && !facts.metadata.contains { $0.key == new.key }
+            }
         }
         (status, override) = (EurekaStatus(of: instance), EurekaStatus.override(of: instance))
         isModified = override != nil || status != EurekaStatus.own(of: instance)
+        if EurekaStatus.own(of: instance) == .up { evictionMark = status.mark }
         // APISIX and Steeltoe prefer the override to the status.
         if override == .up, status != .up { override = nil }
         let updated = instance.version.time.milliseconds
@@ -44,6 +53,15 @@ struct EurekaInstance {
             instance.upSince.milliseconds,
             updated, EurekaRecord.dirtyTime(of: instance) ?? updated
         )
+    }
+
+    /// Spring prefers the instances of its own zone by the first key. kratos reads only the others.
+    private static func expectedMetadata(of facts: InstanceFacts) -> [(key: String, value: String)]
+    {
+        [
+            ("zone", facts.zone), ("Endpoints", facts.addresses.best(for: .any)?.url ?? ""),
+            ("ID", facts.hostname), ("Name", facts.appid), ("Version", facts.version),
+        ]
     }
 
     /// For one of which nothing else is remembered. Most clients remove an instance by its ID.
@@ -113,7 +131,7 @@ struct EurekaInstance {
         out.add("durationInSecs", record.leaseSeconds)
         out.add("registrationTimestamp", times.registered)
         out.add("lastRenewalTimestamp", times.registered)
-        out.add("evictionTimestamp", 0)
+        out.add("evictionTimestamp", evictionMark)
         out.add("serviceUpTimestamp", times.up)
         out.close("leaseInfo")
     }

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Writes the responses to Eureka's reads.
@@ -14,6 +15,8 @@ struct EurekaList: ResponseEncoder, ListForm {
     let format: EurekaFormat
     /// Whether a delta replaces each app that has changed; see `EurekaApp.refill`.
     var refillsApps = false
+    /// Only for one instance of one app.
+    var caller: IPAddress?
 
     var byteCount: Int { if case .vip(let vip, _) = kind { vip.utf8.count } else { 0 } }
 
@@ -57,9 +60,12 @@ struct EurekaList: ResponseEncoder, ListForm {
     {
         let apps = EurekaApp.all(of: instances)
         if case .instance(let id) = kind {
-            guard let instance = apps.lazy.flatMap(\.instances).first(where: { $0.id == id[...] })
+            guard let instance = apps.lazy.flatMap(\.instances).first(where: { $0.id == id[...] }),
+                // fargo registers only if its ID is unknown. Its crash would last until a
+                // heartbeat.
+                !(instance.hasCrashed && instance.runs(at: caller))
             else { return StatusEncoder().encode(.notFound(), into: &body) }
-            let item = EurekaInstance(instance, for: format).item(in: format)
+            let item = EurekaInstance(instance, for: format, marksWeight: true).item(in: format)
             return try write("instance", (item, []), to: &body) { _ in }
         }
         guard let app = apps.first else { return StatusEncoder().encode(.notFound(), into: &body) }
@@ -86,5 +92,11 @@ struct EurekaList: ResponseEncoder, ListForm {
         body.bytes += frame.end
         if format.isJSON { body.bytes += "}".utf8 }
         return ResponseHead(status: 200, contentType: format.contentType)
+    }
+}
+
+extension Instance {
+    fileprivate var hasCrashed: Bool {
+        availability.causes.contains { if case .crash = $0 { true } else { false } }
     }
 }

@@ -81,7 +81,8 @@ private struct EurekaRoutes {
                 try decoder.cancel(path)
             },
             write("status", .put, "\(instance)/status", .set) { request, path throws(Rejection) in
-                try decoder.setOverride(path, Parameters(queryOf: request))
+                try decoder.setOverride(
+                    path, Parameters(queryOf: request), caller: IPAddress(request.clientAddress))
             },
             write("status", .delete, "\(instance)/status", .set) {
                 request, path throws(Rejection) in
@@ -147,7 +148,8 @@ private struct EurekaRoutes {
         ) {
             request, path, _ throws(Rejection) in
             let app = try decoder.app(path)
-            let list = EurekaList(kind: kind(path), format: Self.format(of: request))
+            var list = EurekaList(kind: kind(path), format: Self.format(of: request))
+            if list.kind != .app { list.caller = IPAddress(request.clientAddress) }
             return .lookup(.app([app])) { found, batch in
                 let apps = batch.store(apps: [(found.app ?? app, 0)])
                 return .operation(.query(Query(.apps(apps, .anyStatus))), AnyEncoder(list))

@@ -16,6 +16,18 @@ enum EurekaStatus: String, Codable, CaseIterable {
         self == .up || self == .outOfService ? override ?? self : self
     }
 
+    /// The `evictionTimestamp` of an instance that has said UP, and is shown with this status.
+    /// fargo registers again with the copy that it has read, and the mark tells the node so.
+    var mark: Int64 {
+        switch self {
+        case .up: 0
+        case .outOfService: 1
+        case .down: 2
+        case .starting: 3
+        case .unknown: 4
+        }
+    }
+
     /// Only UP takes traffic.
     var native: InstanceStatus { self == .up ? .up : .waiting }
 
@@ -62,7 +74,7 @@ struct EurekaRecord: Codable {
     var renewalSeconds: Int32 = 30
     var leaseSeconds: Int32 = 90
 
-    static let key = "discovery.eureka"
+    static let key = Instance.eurekaKey
     /// Heartbeats and counts read these two, so they are outside the JSON.
     static let statusKey = Orders.clientStatusKey
     static let dirtyKey = "discovery.eureka.dirty"

@@ -60,7 +60,8 @@ struct EurekaRegistration {
         id = try Parameters([("instance.instanceId", name)]).name("instance.instanceId")
         if id.isEmpty { throw instance["instanceId"].wrong(mustBe: "a text") }
         let sent = EurekaStatus(rawValue: instance["status"].text()?.uppercased() ?? "UP")
-        status = sent ?? .unknown
+        let mark = instance["leaseInfo"]["evictionTimestamp"].tree.scalarText.flatMap { Int64($0) }
+        status = sent.map { $0.mark == mark ? .up : $0 } ?? .unknown
         let spellings = [
             instance["overriddenStatus"].text(), instance["overriddenstatus"].text(),
         ]
@@ -68,7 +69,7 @@ struct EurekaRegistration {
         override = given.flatMap(EurekaStatus.init).flatMap { $0 == .unknown ? nil : $0 }
         dirtyTime = try instance["lastDirtyTimestamp"].number()
         metadata = instance["metadata"].map()
-        try Self.refuseReserved(metadata.keys)
+        try Self.refuseReserved(metadata.keys.filter { $0 != ShapedWeight.markKey })
         for key in EurekaRecord.textKeys { record.texts[key] = instance[key].text() }
         if sent == nil { instance["status"].note(mustBe: EurekaStatus.choice) }
         instance.noteMisspellings(known: Self.keys, ignored: Self.otherKeys)
@@ -117,8 +118,13 @@ struct EurekaRegistration {
         }
     }
 
+    var zone: String? { metadata["zone"] }
+
     /// `override`: one that the register brings.
-    func content(override: EurekaStatus?, caller: IPAddress?, _ context: ProtocolContext)
+    func content(
+        override: EurekaStatus?, replacing old: Instance? = nil, caller: IPAddress?,
+        _ context: ProtocolContext
+    )
         throws(Rejection)
         -> InstanceContent
     {
@@ -128,19 +134,31 @@ struct EurekaRegistration {
                     "instance.ipAddr", Message.quote(record.ipAddr),
                     mustBe: "an IP address, unless hostName is one or a host name"))
         }
-        let urls = urls(at: host)
+        let urls = endpoint.map { [$0] } ?? urls(at: host)
+        let ownOverride = old?.content.hasOwnOverride == true ? old?.orders.override : nil
         let own: [InstanceContent.Entry] = [
             .init(EurekaRecord.key, json: record), .init(Declarations.leaseKey, "\(leaseSeconds)s"),
             .init(EurekaRecord.statusKey, status == .up ? "" : status.rawValue),
             .init(EurekaRecord.dirtyKey, dirtyTime.map { "\($0)" } ?? ""),
             Orders.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
+            .init(key: Array(Orders.ownOverrideKey.utf8), value: ownOverride ?? []),
         ]
         return try context.content(
             region: Array(context.node.region.utf8),
-            version: (metadata["version"] ?? "").unicodeScalars.prefix(250).flatMap(\.utf8),
+            version: (metadata["version"] ?? metadata["Version"] ?? "").unicodeScalars.prefix(250)
+                .flatMap(\.utf8),
             addrs: (urls.isEmpty ? [host] : urls).map { Array($0.utf8) },
             metadata: metadata(at: host, caller: caller).map { .init($0, $1) }
                 + own.filter { !$0.value.isEmpty })
+    }
+
+    /// kratos registers each of its endpoints as an instance, and has the scheme only in this key.
+    private var endpoint: String? {
+        guard let url = metadata["Endpoints"], let parts = URLParts(Array(url.utf8)),
+            !parts.scheme.isEmpty, parts.port == record.port.number,
+            String(decoding: parts.host, as: UTF8.self) == host
+        else { return nil }
+        return url
     }
 
     private func urls(at host: String) -> [String] {
@@ -152,19 +170,40 @@ struct EurekaRegistration {
     /// A check without a host means `ipAddr`, unless the register comes from `host`: the node
     /// would refuse it at an address that it may not call.
     private func metadata(at host: String, caller: IPAddress?) -> [String: String] {
-        guard host != record.ipAddr, IPAddress(host) != caller,
-            InstanceFacts.isHost(record.ipAddr), let url = urls(at: record.ipAddr).first
-        else { return metadata }
+        let isMoved =
+            host != record.ipAddr && IPAddress(host) != caller
+            && InstanceFacts.isHost(record.ipAddr)
+        let checked = isMoved ? record.ipAddr : host
+        let moved = isMoved ? urls(at: checked).first : nil
+        let actuator = actuatorBase(at: checked).flatMap { $0 == urls(at: host).first ? nil : $0 }
         var result = metadata
         for (key, value) in metadata where (key + ".").hasPrefix(Declarations.checkKey + ".") {
             let check = value.drop(while: \.isWhitespace)
-            if check.hasPrefix("/") {
-                result[key] = url + check
-            } else if check.prefix(while: { !$0.isWhitespace }) == "tcp" {
-                result[key] = "tcp\(url.drop { $0 != ":" })\(check.dropFirst(3))"
+            if let base = check.hasPrefix("/actuator/") ? actuator ?? moved : moved,
+                check.hasPrefix("/")
+            {
+                result[key] = base + check
+            } else if let moved, check.prefix(while: { !$0.isWhitespace }) == "tcp" {
+                result[key] = "tcp\(moved.drop { $0 != ":" })\(check.dropFirst(3))"
             }
         }
         return result
+    }
+
+    /// What comes before `/actuator/` in Spring's pages. `healthCheckUrl` has the management port
+    /// and the context path.
+    private func actuatorBase(at host: String) -> String? {
+        let page = "/actuator/health"
+        // With a secure port, Spring still writes `http://` into `healthCheckUrl`.
+        let key = record.securePort.isEnabled ? "secureHealthCheckUrl" : "healthCheckUrl"
+        guard let url = record.texts[key], url.hasSuffix(page),
+            let parts = URLParts(Array(url.utf8)),
+            case let scheme = String(decoding: parts.scheme, as: UTF8.self),
+            ["http", "https"].contains(scheme)
+        else { return nil }
+        let prefix = url.dropFirst(scheme.count + 3).drop { $0 != "/" }.dropLast(page.count)
+        if prefix.contains(where: \.isWhitespace) { return nil }
+        return InstanceFacts.url(scheme: scheme, host: host, port: parts.port) + prefix
     }
 
     /// Eureka in effect waits twice the duration, so settings that leave no room for a lost

@@ -3,8 +3,8 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// Decodes Eureka's writes. They name no zone, so an instance stays in that of the node where it
-/// registered first.
+/// Decodes Eureka's writes. A new instance joins the zone that its metadata names, or else the zone
+/// of the node, and stays there.
 struct EurekaWrites {
     let context: ProtocolContext
 
@@ -22,7 +22,7 @@ struct EurekaWrites {
         let app = try app(path)
         let sent = try EurekaRegistration(
             body: body, contentType: contentType, app: path.text("app")?.lowercased() ?? "")
-        let decoded = Decoded.lookup(.host(app, hostname: sent.id)) {
+        let decoded = Decoded.lookup(.host(app, hostname: sent.id, zone: sent.zone)) {
             found, batch throws(Rejection) in
             let old = found.instance
             // A register that was overtaken by a later one.
@@ -33,7 +33,8 @@ struct EurekaWrites {
             let registration = Registration(
                 key: try Self.key(of: found),
                 content: try sent.content(
-                    override: old == nil ? sent.override : nil, caller: caller, context),
+                    override: old == nil ? sent.override : nil, replacing: old, caller: caller,
+                    context),
                 status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
             return .operation(.register(registration))
         }
@@ -69,7 +70,9 @@ struct EurekaWrites {
 
     /// As in Eureka, the status that an instance has by itself is not pinned. OUT_OF_SERVICE is:
     /// there, no register undoes it.
-    func setOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
+    func setOverride(_ path: Parameters, _ query: Parameters, caller: IPAddress? = nil)
+        throws(Rejection) -> Decoded
+    {
         guard let override = try Self.status(in: query) else {
             throw Rejection(Message.wrong("value", "missing", mustBe: EurekaStatus.choice))
         }
@@ -80,7 +83,13 @@ struct EurekaWrites {
                     override, override,
                 ]
             // The end of an override is still an order, which outdoes one that a missed peer has.
-            return Self.overriding(instance, with: isPresent ? nil : override)
+            // Only an instance knows its own `lastDirtyTimestamp`. Micronaut sends none, and
+            // reports only its health. OUT_OF_SERVICE from its address is an operator on that
+            // machine.
+            let isOwn =
+                query.text("lastDirtyTimestamp") != nil
+                || (override != .outOfService && instance.runs(at: caller))
+            return Self.overriding(instance, with: isPresent ? nil : override, isOwn: isOwn)
         }
     }
 
@@ -128,12 +137,19 @@ struct EurekaWrites {
     }
 
     /// UP also sets the client's own status, until its next register.
-    private static func overriding(_ instance: Instance, with override: EurekaStatus?) -> Decoded {
+    private static func overriding(
+        _ instance: Instance, with override: EurekaStatus?, isOwn: Bool = false
+    ) -> Decoded {
         let own = instance.isEurekas ? EurekaStatus.own(of: instance).native : nil
         let status = override == .up ? .up : own
-        return .order(
-            .override, override?.rawValue, for: instance,
-            status: status == instance.clientStatus ? nil : status)
+        var entries = [Orders.Kind.override.entry(override.map { Array($0.rawValue.utf8) })]
+        if isOwn && override != nil || instance.content.text(for: Orders.ownOverrideKey) != nil {
+            entries.append(.init(Orders.ownOverrideKey, isOwn ? override?.rawValue ?? "" : ""))
+        }
+        let change = SetRequest.Change(
+            key: instance.key, status: status == instance.clientStatus ? nil : status,
+            metadata: .merged(entries))
+        return .operation(.set(SetRequest(changes: [change])))
     }
 
     private static func key(of found: LookupResult) throws(Rejection) -> InstanceKey {
@@ -158,16 +174,23 @@ struct EurekaWrites {
 
 extension Instance {
     fileprivate var isEurekas: Bool { content.value(for: EurekaRecord.key) != nil }
+
+    /// Whether the caller has an address that the instance has registered through this API.
+    func runs(at caller: IPAddress?) -> Bool {
+        guard let caller, let record = shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
+        else { return false }
+        return [record.ipAddr, record.hostName].contains { IPAddress($0) == caller }
+    }
 }
 
 /// Clients take exactly one status for a success: 204 for a register, otherwise 200. A body behind
-/// a heartbeat would be read as an instance.
+/// a heartbeat would be read as an instance, and Spring's WebClient fails on the type `text/plain`.
 struct EurekaWriteEncoder: ResponseEncoder {
     let success: Int
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
         switch outcome {
-        case .done, .renewed: ResponseHead(status: success, contentType: ResponseHead.text)
+        case .done, .renewed: ResponseHead(status: success, contentType: ResponseHead.empty)
         default: StatusEncoder().encode(outcome, into: &body)
         }
     }

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Decides whether a caller may ask for an operation. Refusals go to the audit log.
@@ -82,7 +83,9 @@ struct Authorizer {
         guard let caller, let principal = caller.restricted, rights.isEnforced else {
             return queue.look { $0.lookUp(lookup, isForRenewal: isRenewal) { _ in true } }
         }
-        if case .host(let app, _) = lookup, !isRead, !isFree { try authorizeWrite(to: app, caller) }
+        if case .host(let app, _, _) = lookup, !isRead, !isFree {
+            try authorizeWrite(to: app, caller)
+        }
         var own = queue.look {
             $0.lookUp(lookup, isForRenewal: isRenewal) {
                 isRead ? principal.mayRead($0) : principal.mayWrite($0.packed)
@@ -110,6 +113,7 @@ struct Authorizer {
 
     private func requireNode(_ caller: Caller) throws(Rejection) {
         if peers.isOpen || caller.isNode { return }
+        audit.refusedSenders.note(caller.address, at: Clocks.now.monotonic)
         audit.noteRefusal(
             "another node refused: \(caller.address) has neither this node's cluster.token nor an "
                 + "address in its cluster.allow", .refusedWrites, from: caller.source)

@@ -47,13 +47,13 @@ final class BackupPage: Sendable {
     /// Nil if the node is not ready.
     private func encodeSnapshot() throws(MemoryShortage) -> SharedBody? {
         // Read first: the store may be merged right after the snapshot.
-        let isUnread = store.isUnread
+        let isPartial = store.mayWithholdRecords
         let snapshot = queue.look { node in
             node.isJoining || node.isCopying || node.isProtectedAtStart
                 ? nil : node.snapshot(at: Clocks.now)
         }
         guard var snapshot else { return nil }
-        if isUnread { snapshot.missing = .max }
+        if isPartial { snapshot.missing = .max }
         var body = ResponseBody(.large, in: memory)
         try body.stream { out, spill throws(MemoryShortage) in
             try SnapshotCoding.append(snapshot, to: &out, spill)

@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import Glibc
 internal import Synchronization
 
 /// The log of what operators do and of requests that were refused: a file of its own, with one JSON
@@ -19,6 +18,7 @@ final class AuditLog: Sendable {
         case orders = "traffic orders"
     }
 
+    let refusedSenders = RefusedSenders()
     private let complaints = Atomic<UInt64>(0)
     private let nextAddressWarning = Atomic(Int64.min)
     private let nextHeaderWarning = Atomic(Int64.min)
@@ -49,6 +49,7 @@ final class AuditLog: Sendable {
         self.file = file
         queue = LogQueue(.json) { file.write($0) }
         repeatEvery(milliseconds: 60_000, "audit") { [weak self] in self?.endMinute() }
+        repeatEvery(milliseconds: 5_000, "audit-retry") { [weak file] in file?.write([]) }
     }
 
     var isOn: Bool { file.path.withLock { !$0.isEmpty } }
@@ -66,6 +67,8 @@ final class AuditLog: Sendable {
         queue.flush(milliseconds: 1_000)
         file.path.withLock { $0 = path }
     }
+
+    var isFailing: Bool { isOn && file.isFailing }
 
     /// Lines that the disk did not take, or not in time.
     var lostTotal: UInt64 { queue.droppedTotal + file.lostTotal.load(ordering: .relaxed) }
@@ -164,48 +167,5 @@ final class AuditLog: Sendable {
     func flush() {
         endMinute()
         queue.flush(milliseconds: 1_000)
-    }
-}
-
-/// The file of the audit log.
-private final class AuditFile: Sendable {
-    /// Empty: none.
-    let path: Mutex<String>
-    private let logger: Logger
-    /// Lines that could not be written: since the start, and since the file last said so.
-    let lostTotal = Atomic<UInt64>(0)
-    private let gap = Atomic<UInt64>(0)
-
-    init(path: String, logger: Logger) {
-        self.path = Mutex(path)
-        self.logger = logger
-    }
-
-    static func line(_ message: String, _ fields: [String: String] = [:]) -> [UInt8] {
-        LogFormat.line(
-            .json, nanosecondsSince1970: Int64(clamping: Clocks.wall), level: .info,
-            message: message, fields: fields.sorted { $0.key < $1.key })
-    }
-
-    /// Only one thread at a time calls this.
-    func write(_ lines: [UInt8]) {
-        let path = path.withLock { $0 }
-        if path.isEmpty { return }
-        let missing = gap.exchange(0, ordering: .relaxed)
-        let notice = missing == 0 ? [] : Self.line("\(missing) lines could not be written")
-        guard let problem = Self.append(notice + lines, to: path) else { return }
-        if missing == 0 { logger.error("audit.file is not written: \(path): \(problem)") }
-        let count = UInt64(lines.count { $0 == UInt8(ascii: "\n") })
-        gap.store(missing + count, ordering: .relaxed)
-        lostTotal.add(count, ordering: .relaxed)
-    }
-
-    /// Opens the file each time, so that it can be rotated at any moment. Returns what went wrong.
-    static func append(_ lines: [UInt8], to path: String) -> String? {
-        let file = unsafe Glibc.open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o640)
-        if file < 0 { return TextFileError.lastOfSystem.description }
-        defer { close(file) }
-        let count = unsafe Glibc.write(file, lines, lines.count)
-        return count == lines.count ? nil : TextFileError.lastOfSystem.description
     }
 }

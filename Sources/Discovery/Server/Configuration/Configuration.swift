@@ -142,7 +142,8 @@ extension Configuration {
             reader.fillGap(with: entry)
         }
 
-        var configuration = Configuration(reading: &reader, machine: machine, protocols: protocols)
+        var configuration = Configuration(
+            reading: &reader, file: file?.path, machine: machine, protocols: protocols)
         if isTrial { configuration.checks.allowLoopback() }
         reader.rejectUnknown()
         if !reader.problems.isEmpty {
@@ -155,11 +156,13 @@ extension Configuration {
     }
 
     private init(
-        reading reader: inout SettingReader, machine: Machine,
+        reading reader: inout SettingReader, file: String?, machine: Machine,
         protocols: [any RegistryProtocol.Type]
     ) {
         identity = NodeIdentity(reading: &reader, machine: machine)
         nodes = reader.endpoints("nodes", countMax: Self.nodesMax)
+        // The example of bilibili/discovery 1.0 has the key in this place, where no node reads it.
+        reader.ignore("env.nodes")
         let protectsStart = reader.boolean("enableprotect", default: false)
         zones = reader.zones("zones", zonesMax: Self.zonesMax, nodesMax: Self.nodesMax)
         // The nodes of its own zone would be told everything twice if they were listed here too.
@@ -203,7 +206,7 @@ extension Configuration {
         self.protocols = Protocols(protocols, reading: &reader)
         checkTLSOnly(&reader)
         readNodeMeta(&reader)
-        scheduler = SchedulerSettings(reading: &reader)
+        scheduler = SchedulerSettings(reading: &reader, file: file)
         store = StoreSettings(reading: &reader)
         auditFile = reader.path("audit.file")
         log = LogSettings(reading: &reader)

@@ -41,7 +41,7 @@ extension SettingReader {
         return value
     }
 
-    /// A duration: `"40s"`, or a bare zero. Returns milliseconds.
+    /// A duration as Go reads it, such as `"1.5s"`. Returns milliseconds.
     mutating func duration(
         _ key: String, default standard: Int, in range: ClosedRange<Int>
     ) -> Int {
@@ -50,7 +50,8 @@ extension SettingReader {
             + DurationText.text(milliseconds: range.upperBound)
         let value = ask(key, default: standard, allowed: allowed) { value in
             guard case .string(let text) = value,
-                let milliseconds = DurationText.milliseconds(text), range.contains(milliseconds)
+                let nanoseconds = GoDuration.nanoseconds(text),
+                case let milliseconds = Int(nanoseconds / 1_000_000), range.contains(milliseconds)
             else { return nil }
             return milliseconds
         }
@@ -81,8 +82,8 @@ extension SettingReader {
     }
 
     /// A place on disk, or "" for none.
-    mutating func path(_ key: String) -> String {
-        let value = ask(key, default: "", allowed: Rule.path) { value in
+    mutating func path(_ key: String, default standard: String = "") -> String {
+        let value = ask(key, default: standard, allowed: Rule.path) { value in
             guard case .string(let text) = value, !text.utf8.contains(0) else { return nil }
             return text
         }

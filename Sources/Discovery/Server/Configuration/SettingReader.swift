@@ -173,6 +173,8 @@ extension SettingReader {
         return zones
     }
 
+    func isGiven(_ key: String) -> Bool { entries[key.lowercased()] != nil }
+
     /// Accepts a key of bilibili/discovery that means nothing here, whatever its value.
     mutating func ignore(_ key: String) {
         let path = key.lowercased()

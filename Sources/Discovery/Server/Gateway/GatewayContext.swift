@@ -24,6 +24,9 @@ struct GatewayContext: Sendable {
     let memory: MemoryBudget
     let large: LargeResponses
     let backlogs = BacklogRooms()
+    /// The gRPC clients that are to ask another node. gRPC dials its first address again, and moves
+    /// on only if that connection fails before the handshake.
+    let dismissedClients = RecentRefusals<SourceAddress>()
     /// One for each loop.
     let counts: [RequestCounts]
     let rates: [ClientRates]

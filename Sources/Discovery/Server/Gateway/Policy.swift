@@ -59,6 +59,7 @@ struct Policy: Equatable {
             case .drain: Policy(.drain, .limited, .write, isAudited: true)
             case .steer: Policy(.drain, .limited, .write, backlog: .orders, isAudited: true)
             case .orders: Policy(.readAll, .limited, .read)
+            case .examine: Policy(.readApps, .limited, .read)
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
@@ -81,7 +82,9 @@ struct Policy: Equatable {
         case .query(let query): right = Right(query)
         case .exchange(let exchange, _): backlog = Backlog(exchange)
         case .orders(let app): if app != nil { right = .readApps }
-        case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect, .status: break
+        case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect, .status,
+            .examine:
+            break
         }
     }
 

@@ -14,6 +14,8 @@ struct RecentReads {
     }
 
     private static let placeCount = 1 << 16
+    /// A longer name would take memory that the table's quotas do not count.
+    private static let zoneBytesMax = 64
     private static let minute: UInt64 = 60_000_000_000
 
     /// Empty until the first report.
@@ -73,6 +75,10 @@ struct RecentReads {
         if consumers.isEmpty { return }
         var report = ReadReport(consumers, source: source, isUnverified: isUnverified)
         report.weightUse = query.weightUse
+        if case .apps(_, let filter) = query.scope {
+            report.zone = String(
+                decoding: batch.bytes[filter.zone.range].prefix(Self.zoneBytesMax), as: UTF8.self)
+        }
         batch.inputs.append(.read(report))
     }
 

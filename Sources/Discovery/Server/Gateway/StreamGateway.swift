@@ -68,6 +68,10 @@ final class StreamGateway {
 
     func serves(_ listener: Int) -> Bool { !routes[listener].isEmpty }
 
+    func turnsAway(_ source: SourceAddress) -> Bool {
+        context.dismissedClients.take(source, at: Clocks.now.monotonic)
+    }
+
     func open(_ stream: GRPCStream, _ head: GRPCHead) {
         guard
             let (route, row) = routes[stream.listener].first(where: { $0.route.path == head.path })
@@ -320,6 +324,7 @@ final class StreamGateway {
         // A client opens its next stream on the same connection for as long as that lasts.
         if [.unavailable, .resourceExhausted].contains(code) {
             client.stream.endConnection(rejection.message)
+            context.dismissedClients.note(client.stream.source, at: Clocks.now.monotonic)
         }
     }
 

@@ -16,6 +16,7 @@ final class StreamWait {
     private var known: Int64
     let target: Result<Subscription.Target, Rejection>
     private var basis: Basis
+    private let followsRestarts: Bool
     /// How many queries in a row were refused for a limit.
     var overloadCount: Int32 = 0
     /// How many more pauses come before the next query.
@@ -46,6 +47,7 @@ final class StreamWait {
 
     init(_ subscription: Subscription, of client: StreamClient, isKnownShared: Bool) {
         (name, target, self.client) = (subscription.name, subscription.target, client)
+        followsRestarts = subscription.followsRestarts
         // A new stream gets every list again. The time tells an empty node to take none away.
         known = LatestTimestamp.justBefore(subscription.known)
         basis = known == 0 ? .nothing : isKnownShared ? .newestOfSeveral : .earlierList
@@ -75,6 +77,7 @@ final class StreamWait {
             var wait = Query.Wait(
                 hold: basis == .newestOfSeveral ? min(hold, Self.catchUpTime) : hold,
                 consumer: batch.store(consumer), options: .emptyIsChange)
+            if followsRestarts { wait.options.insert(.endsAtRestart) }
             if basis == .ownList { wait.options.insert(.hasOwnList) }
             return Query(.apps(batch.store(apps: [(app, known)])), wait: wait)
         case .catalog:

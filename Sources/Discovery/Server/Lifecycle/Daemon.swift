@@ -32,7 +32,8 @@ struct Daemon {
     private static let farewell = TimeSpan.second
     /// How much longer the node may take to send writes that other nodes have not acknowledged.
     private static let flush = TimeSpan.second
-    /// How long the node may take to write the rest of its records to the store.
+    /// How long the node may take to write the rest of its records to the store. For the writes of
+    /// clients, the time begins anew whenever the store gets on.
     private static let save = 10 * TimeSpan.second
     private static let flushCheckMicroseconds: UInt32 = 10_000
 
@@ -96,6 +97,7 @@ struct Daemon {
         let memory = services.memory
         var settings = configuration.node
         settings.hasStore = services.store.isOpen
+        settings.clusterName = configuration.clusterName
         let lists = ListCache(in: memory)
         let node = Node(
             settings: settings, id: id,
@@ -297,9 +299,16 @@ struct Daemon {
         group.join()
         // Nothing changes any more, so the store catches up. It may have failed since the signal.
         store.hurry()
-        while context.queue.report(at: Clocks.now).unsaved > 0, store.isWorking,
-            Clocks.now.monotonic - start < Daemon.save
-        {
+        var (deadline, left) = (start + Daemon.save, Int.max)
+        while store.isWorking {
+            let (unsaved, isOwed) = context.queue.look { ($0.unsavedCount, $0.owesWritesToStore) }
+            let now = Clocks.now.monotonic
+            if isOwed, left != .max, unsaved < left, now + Daemon.save / 2 > deadline {
+                deadline = now + Daemon.save
+                manager.askForTime(seconds: 2 * Daemon.save / TimeSpan.second)
+            }
+            if unsaved == 0 || now >= deadline { break }
+            left = unsaved
             usleep(Daemon.flushCheckMicroseconds)
         }
     }

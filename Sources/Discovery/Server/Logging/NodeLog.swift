@@ -124,6 +124,9 @@ struct NodeLog: Sendable {
                 metadata: [
                     "instances": "\(instances)", "away_seconds": "\(away / TimeSpan.second)",
                 ])
+        case .restoredUnconfirmed(let doubt):
+            logger.warning(
+                "no peer responds, so this node has loaded a store that may be \(doubt.rawValue)")
         case .startupProtectionEnded:
             logger.notice("startup protection is over: this node answers reads now")
         case .limitReached(let sentence):

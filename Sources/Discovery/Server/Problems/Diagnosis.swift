@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// What the process around the node contributes to the list of problems.
@@ -8,6 +9,8 @@ struct ProcessFacts: Sendable {
     var isStoreFailing = false
     var isStoreHung = false
     var isDiskFull = false
+    var isStoreLost = false
+    var isAuditFailing = false
     /// The setting, or the file, with which the node would not start.
     var startObstacle: String?
     /// The settings whose files have changed, but cannot be used.
@@ -19,6 +22,9 @@ struct ProcessFacts: Sendable {
     var differences: [SharedSettings.Peer: [SharedSettings.Group]] = [:]
     /// The addresses of the peers to which many packets are lost.
     var lossyPeers: Set<String> = []
+    /// The IP addresses from which this node has lately refused a node's write.
+    var refusedSenders: Set<String> = []
+    var needsSchedulerShape = false
 }
 
 /// Finds the problems of a node. A pure function of its facts, which ignores `Problem.Kind.grace`.
@@ -42,9 +48,8 @@ struct Diagnosis {
     /// The critical ones come first, and among them those of nodes.
     var problems: [Problem] {
         let parts = [
-            readiness, namesakes, members.dropFirst().flatMap(problems(of:)), clocks, store, files,
-            expiries,
-            protections, apps, rules,
+            readiness, namesakes, members.dropFirst().flatMap(problems(of:)), clocks, store, losses,
+            files, expiries, protections, apps, rules, stranded, maintenances,
         ]
         let all = parts.joined()
         return all.filter { $0.severity == .critical } + all.filter { $0.severity != .critical }
@@ -91,6 +96,7 @@ struct Diagnosis {
             return found + [Problem(.peerRefusing, name, .critical, blocksRestart: true, text)]
         }
         guard let link = peer.link else { return found }
+        if link.kind != .own { found += refusal(of: peer.title, at: link.address, pair) }
         if link.kind == .own, !link.isSteady {
             let text = "calls to or from \(name) keep failing: check its load and its network"
             found.append(Problem(.peerUnsteady, name, .warning, text))
@@ -111,6 +117,21 @@ struct Diagnosis {
             found.append(Problem(.peerBehind, name, .warning, blocksRestart: isNear, text))
         }
         return found
+    }
+
+    /// For a bilibili node; other nodes report a refusal themselves.
+    private func refusal(of name: String, at address: String, _ pair: String) -> [Problem] {
+        guard !process.refusedSenders.isEmpty, let host = Endpoint(address)?.host else { return [] }
+        let advice = "add the address of that bilibili node to cluster.allow"
+        guard let peer = IPAddress(host) else {
+            let text =
+                "\(own) refuses the writes of a node, perhaps of \(name): see its log, and "
+                + advice
+            return [Problem(.peerRefused, pair, .warning, text)]
+        }
+        guard process.refusedSenders.contains(where: { IPAddress($0) == peer }) else { return [] }
+        let text = "\(own) refuses the writes of \(name): \(advice)"
+        return [Problem(.peerRefused, pair, .critical, blocksRestart: true, text)]
     }
 
     /// The clock in the middle counts as right. Of two in the middle, the later one does.
@@ -146,6 +167,15 @@ struct Diagnosis {
             return []
         }
         return [Problem(.storeFailing, own, .critical, blocksRestart: true, "\(own) \(cause)")]
+    }
+
+    private var losses: [Problem] {
+        let store = Problem(
+            .storeLost, own, .critical,
+            "\(own) has lost or set aside its store, and may lack records: its log says what to do")
+        let audit = Problem(
+            .auditFailing, own, .critical, "\(own) cannot write audit.file: its log says why")
+        return (process.isStoreLost ? [store] : []) + (process.isAuditFailing ? [audit] : [])
     }
 
     private var files: [Problem] {
@@ -218,6 +248,10 @@ struct Diagnosis {
                     .appFailingOpen, name, .critical, app: app,
                     "\(name) fails open, so its unreachable instances stay listed: check whether "
                         + "a rack or a link is down")
+            case .degraded where figures.states.isMostlyFailed:
+                return Problem(
+                    .appDegraded, name, .warning, app: app,
+                    "\(name) has lost most of its instances: discovery why shows the cause")
             case .degraded, .empty, .well: return nil
             }
         }
@@ -231,10 +265,32 @@ struct Diagnosis {
             "apps without a healthy instance elsewhere are exempt from an evacuation: discovery "
                 + "rules shows which; start such instances before you turn anything off")
         let isExempt = node.rules.entries.contains { $0.subject.app == nil && $0.exemptCount > 0 }
-        return (isExempt ? [exemption] : [])
+        let shape = Problem(
+            .ruleIneffective, "scheduler.shape", .warning, SchedulerSettings.shapeAdvice)
+        return (isExempt ? [exemption] : []) + (process.needsSchedulerShape ? [shape] : [])
             + node.rules.faults.map { app, rule, cause in
                 let fault = "\(rule): \(cause)"
                 return Problem(.ruleIneffective, fault, .warning, app: app, "\(fault); \(advice)")
+            }
+    }
+
+    private var stranded: [Problem] {
+        node.stranded.map {
+            let place = "\($0.kind.rawValue) \($0.name)"
+            return Problem(
+                .instancesStranded, place, .warning,
+                "services of Consul or Eureka are in the \(place), which has no known node: start "
+                    + "a node there, or after a rename register them again")
+        }
+    }
+
+    private var maintenances: [Problem] {
+        Set(node.rules.maintenances.flatMap(\.appsOfNewcomers)).sorted { $0.isListed(before: $1) }
+            .map { app in
+                Problem(
+                    .maintenanceInherited, app.fullName, .warning, app: app,
+                    "\(app.fullName) has registered on a machine in maintenance, and gets no "
+                        + "traffic there: discovery rules shows the machine")
             }
     }
 }

@@ -16,7 +16,8 @@ final class ProblemList: Sendable {
 
     private struct Seen {
         let since: Instant
-        var isLogged = false
+        /// The highest severity with which the problem is in the log.
+        var logged: Problem.Severity?
     }
 
     static let reviewMilliseconds = 5_000
@@ -28,6 +29,8 @@ final class ProblemList: Sendable {
     private let start: FileWatcher<StartCheck>?
     private let logger: Logger
     private let seen = Mutex<[Key: Seen]>([:])
+    /// The names of the peers by their addresses. A dead node's registration ends with its lease.
+    private let names = Mutex<[String: String]>([:])
 
     init(name: String, services: NodeServices, start: StartCheck?, logger: Logger) {
         (self.name, self.services, self.logger) = (name, services, logger)
@@ -59,7 +62,10 @@ final class ProblemList: Sendable {
     }
 
     private func diagnose(_ facts: NodeFacts) -> NodeStatus {
-        var status = NodeStatus(facts, name: name, version: Version.number)
+        var status = NodeStatus(
+            facts, name: name, version: Version.number, lastNames: names.withLock { $0 })
+        let known = status.members.compactMap { peer in peer.name.map { (peer.entry.address, $0) } }
+        names.withLock { $0 = Dictionary(known) { $1 } }
         status.problems = Diagnosis(node: facts, process: process, members: status.members).problems
         return status
     }
@@ -72,6 +78,8 @@ final class ProblemList: Sendable {
             !services.store.isWorking, services.store.isHung
         )
         facts.isDiskFull = services.store.isDiskFull
+        facts.isStoreLost = services.store.isLost
+        facts.isAuditFailing = services.audit.isFailing
         facts.startObstacle = start.flatMap { $0.status }
         if rights.hasProblem { facts.ignoredFiles.append(StartCheck.acls) }
         if tls?.hasProblem == true { facts.ignoredFiles.append(StartCheck.certificates) }
@@ -79,6 +87,8 @@ final class ProblemList: Sendable {
         facts.certificate = (tls?.value.certificate.validity).map { ($0.start, $0.end) }
         facts.nextACLEnd = rights.nextEnd
         facts.differences = services.shared.differences(at: facts.now.monotonic)
+        facts.refusedSenders = services.audit.refusedSenders.recent(at: facts.now.monotonic)
+        facts.needsSchedulerShape = services.scheduler?.status.needsShape ?? false
         facts.lossyPeers = services.loss.lossyPeers(at: facts.now.monotonic)
         return facts
     }
@@ -89,15 +99,18 @@ final class ProblemList: Sendable {
         let old = seen.withLock { $0 }
         var new = Dictionary(all.map { (Key($0), old[Key($0)] ?? Seen(since: now)) }) { $1 }
         let begun = Self.listed(all) { now - (old[Key($0)]?.since ?? now) }
-            .filter { old[Key($0)]?.isLogged == false }
+            .filter { problem in
+                old[Key(problem)].map { $0.logged != .critical && $0.logged != problem.severity }
+                    ?? false
+            }
         for problem in begun.prefix(Self.linesMax) {
-            new[Key(problem)]?.isLogged = true
+            new[Key(problem)]?.logged = problem.severity
             logger.log(
                 level: problem.severity == .critical ? .error : .warning,
                 "problem: \(Message.shown(problem.text))",
                 metadata: ["kind": "\(problem.kind.rawValue)"])
         }
-        for (key, entry) in old where entry.isLogged && new[key] == nil {
+        for (key, entry) in old where entry.logged != nil && new[key] == nil {
             logger.notice(
                 "a problem has ended",
                 metadata: ["kind": "\(key.kind.rawValue)", "subject": "\(key.subject)"])

@@ -58,6 +58,8 @@ final class LoopDriver: LoopDelegate {
 
     func servesStreams(on listener: Int) -> Bool { streams.serves(listener) }
 
+    func turnsAway(_ source: SourceAddress) -> Bool { streams.turnsAway(source) }
+
     func opened(_ stream: GRPCStream, _ head: GRPCHead) { streams.open(stream, head) }
 
     func clientLeft(_ ticket: Ticket) {

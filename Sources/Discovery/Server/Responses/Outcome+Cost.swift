@@ -22,6 +22,10 @@ extension Outcome {
         switch self {
         case .apps(let views, _): views.reduce(0) { $0 + $1.byteCount }
         case .catalog(let view): view.byteCount
+        case .examined(.instances(let instances)):
+            instances.reduce(0) { $0 + $1.content.packed.count + Self.drainBytes }
+        case .examined(.edit(_, let before, let after)):
+            before.content.packed.count + after.content.packed.count
         case .drains(let drains): drains.count * Self.drainBytes
         case .feed(let page): page.events.count * Self.drainBytes
         case .orders(let listing): listing.count * Self.drainBytes

@@ -2,7 +2,8 @@ internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// The operator's schedules: a folder of JSON files, one for each application and env.
+/// The operator's schedules: a folder of JSON files. One file has the schedule of each application
+/// and env.
 ///
 /// Each problem of a file is logged once. Meanwhile the file's last valid schedule stays in effect:
 /// a typing error must not move the traffic.
@@ -23,15 +24,15 @@ struct SchedulerFiles {
         /// and copy, remove a file for a moment.
         var isMissing = false
         /// The last valid content of the file.
-        var scheduled: Scheduled?
+        var content = ScheduleReader.Content()
         /// Why the file cannot be read, or is not valid.
         var fault: String?
         /// Another file for the same application and env, which is in effect instead of this one.
         var rival: String?
 
-        mutating func take(_ content: Result<Scheduled, Rejection>) {
+        mutating func take(_ content: Result<ScheduleReader.Content, Rejection>) {
             switch content {
-            case .success(let scheduled): (self.scheduled, fault) = (scheduled, nil)
+            case .success(let content): (self.content, fault) = (content, nil)
             case .failure(let rejection): fault = rejection.message
             }
         }
@@ -46,6 +47,8 @@ struct SchedulerFiles {
 
     private let folder: Folder
     private let shape: SchedulerShape
+    /// Whether the folder has other JSON files too. A file that never names an `app_id` is one.
+    private let isShared: Bool
     /// How many files are read. Each is checked once per second, and its schedule is kept in
     /// memory.
     private let filesMax: Int
@@ -58,7 +61,11 @@ struct SchedulerFiles {
 
     static let defaultFilesMax = 4096
 
-    init(folder: String, shape: SchedulerShape, filesMax: Int = defaultFilesMax) {
+    init(
+        folder: String, shape: SchedulerShape, isShared: Bool = false,
+        filesMax: Int = defaultFilesMax
+    ) {
+        self.isShared = isShared
         self.folder = Folder(path: folder)
         self.shape = shape
         self.filesMax = filesMax
@@ -68,6 +75,15 @@ struct SchedulerFiles {
     var problemCount: Int {
         files.values.count { $0.problem != nil } + (folderProblem == nil ? 0 : 1)
     }
+
+    var hasWrongFile: Bool { files.values.contains { $0.fault != nil } }
+
+    var hasListOfApps: Bool {
+        files.values.contains { $0.content.isList && !$0.content.schedules.isEmpty }
+    }
+
+    /// Whether a file may be meant for clients that cannot read the shape in which it is sent.
+    var needsShape: Bool { shape == .auto && files.values.contains(where: \.content.hasArrayForm) }
 
     /// Equal on nodes with the same schedules, whatever their files are called.
     var digest: UInt32 {
@@ -114,7 +130,7 @@ struct SchedulerFiles {
     /// Each file with a nearly right name is reported once.
     private mutating func schedules(among names: [String], _ news: inout [News]) -> [String] {
         let slips = [".json.txt", ".jsonc", ".json5", ".jsn", ".jason", ".json ", ".yaml", ".yml"]
-        let near = names.filter { slips.contains(where: $0.lowercased().hasSuffix) }
+        let near = names.filter { !isShared && slips.contains(where: $0.lowercased().hasSuffix) }
         news += near.filter { !ignored.contains($0) }.map { .ignored(path: folder.path(of: $0)) }
         ignored = Set(near)
         return names.filter { $0.lowercased().hasSuffix(".json") }
@@ -172,19 +188,25 @@ struct SchedulerFiles {
     /// the next look although the file is the same.
     private func content(
         of name: String
-    ) throws(TextFileError) -> Result<Scheduled, Rejection> {
+    ) throws(TextFileError) -> Result<ScheduleReader.Content, Rejection> {
         do throws(TextFileError) {
             let text = try TextFile.read(
-                folder.path(of: name), bytesMax: ScheduleReader.bytesMax)
+                folder.path(of: name), bytesMax: ScheduleReader.fileBytesMax)
+            if isForeign(name), !text.contains("app_id") { return .success(.init()) }
             do throws(Rejection) {
                 return .success(try ScheduleReader.read(text.utf8.span, shape: shape))
             } catch {
                 return .failure(error)
             }
         } catch {
+            if isForeign(name), !name.lowercased().contains("schedul") { return .success(.init()) }
             if case .system = error { throw error }
             return .failure(Rejection("cannot be read: \(error)"))
         }
+    }
+
+    private func isForeign(_ name: String) -> Bool {
+        isShared && files[name]?.content.schedules.isEmpty != false
     }
 
     /// Decides which file is in effect for each application. Of several files it is the first by
@@ -194,16 +216,20 @@ struct SchedulerFiles {
         let counting = Set(inEffect.values.map(\.name))
         var wanted: [AppKey: (name: String, schedule: ZoneSchedule?)] = [:]
         for name in missing.filter(counting.contains) + names {
-            guard let scheduled = files[name]?.scheduled else { continue }
-            let rival = wanted[scheduled.app]?.name
-            // Two files for one application are no problem while one is missing: the other may
-            // replace it.
-            let isAlone = [name, rival ?? name].contains { files[$0]?.isMissing == true }
-            files[name]?.rival = isAlone ? nil : rival
-            if rival == nil { wanted[scheduled.app] = (name, scheduled.schedule) }
+            files[name]?.rival = nil
+            for scheduled in files[name]?.content.schedules ?? [] {
+                guard let rival = wanted[scheduled.app]?.name else {
+                    wanted[scheduled.app] = (name, scheduled.schedule)
+                    continue
+                }
+                // Two files for one application are no problem while one is missing: the other may
+                // replace it.
+                let isAlone = [name, rival].contains { files[$0]?.isMissing == true }
+                if !isAlone { files[name]?.rival = rival }
+            }
         }
         var changes: [Scheduled] = []
-        for (app, now) in wanted.sorted(by: { $0.value.name < $1.value.name })
+        for (app, now) in Self.sorted(wanted)
         where inEffect[app]?.schedule != now.schedule {
             changes.append(Scheduled(app: app, schedule: now.schedule))
             news.append(
@@ -211,12 +237,21 @@ struct SchedulerFiles {
                     path: folder.path(of: now.name), app: app,
                     rules: now.schedule?.rules.count ?? 0))
         }
-        for (app, before) in inEffect.sorted(by: { $0.value.name < $1.value.name })
+        for (app, before) in Self.sorted(inEffect)
         where wanted[app] == nil {
             changes.append(Scheduled(app: app, schedule: nil))
             news.append(.dropped(path: folder.path(of: before.name), app: app))
         }
         inEffect = wanted
         return changes
+    }
+
+    private static func sorted(_ schedules: [AppKey: (name: String, schedule: ZoneSchedule?)]) -> [(
+        key: AppKey, value: (name: String, schedule: ZoneSchedule?)
+    )] {
+        schedules.sorted {
+            $0.value.name == $1.value.name
+                ? $0.key.isListed(before: $1.key) : $0.value.name < $1.value.name
+        }
     }
 }

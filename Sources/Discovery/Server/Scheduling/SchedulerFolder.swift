@@ -9,6 +9,7 @@ struct SchedulerFolder: WatchedSource {
         /// Equal on nodes with the same schedules: 32 bits.
         var digest: UInt32 = 0
         var problems = 0
+        var needsShape = false
     }
 
     static let pollMilliseconds = 1_000
@@ -21,11 +22,13 @@ struct SchedulerFolder: WatchedSource {
     init?(settings: SchedulerSettings, logger: Logger) {
         if settings.folder.isEmpty { return nil }
         self.logger = logger
-        files = SchedulerFiles(folder: settings.folder, shape: settings.shape)
+        files = settings.files
     }
 
     var status: Status {
-        Status(schedules: files.inEffect.count, digest: files.digest, problems: files.problemCount)
+        Status(
+            schedules: files.inEffect.count, digest: files.digest, problems: files.problemCount,
+            needsShape: files.needsShape)
     }
 
     mutating func poll() -> [Scheduled]? {

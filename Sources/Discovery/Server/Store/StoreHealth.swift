@@ -11,11 +11,9 @@ final class StoreHealth: Sendable {
     private let failures = Atomic<UInt64>(0)
     private let hasFailed = Atomic(false)
     private let lacksSpace = Atomic(false)
-    /// When the write under way began, by the monotonic clock; 0 between writes.
-    private let writeStart = Atomic<UInt64>(0)
+    private let hasMarker = Atomic(false)
+    let write = HangWatch()
 
-    /// Transactions are small, so no working disk takes so long for one.
-    private static let hangNanoseconds: UInt64 = 20_000_000_000
     private static let freeBytesMin = 1_048_576.0
 
     init(folder: String, logger: Logger) { (self.folder, self.logger) = (folder, logger) }
@@ -23,12 +21,17 @@ final class StoreHealth: Sendable {
     var failuresTotal: UInt64 { failures.load(ordering: .relaxed) }
     var isWorking: Bool { !hasFailed.load(ordering: .relaxed) }
 
-    var isHung: Bool {
-        let start = writeStart.load(ordering: .relaxed)
-        return start > 0 && Clocks.monotonic > start + Self.hangNanoseconds
-    }
-
+    var isHung: Bool { write.isHung }
     var isDiskFull: Bool { lacksSpace.load(ordering: .relaxed) }
+
+    /// Whether the store had a `LossMarker` when it was last looked at.
+    var isLost: Bool { hasMarker.load(ordering: .relaxed) }
+
+    /// Returns whether `isLost` has changed. Blocks while the disk hangs.
+    func lookForMarker() -> Bool {
+        let exists = LossMarker(in: folder).exists
+        return hasMarker.exchange(exists, ordering: .relaxed) != exists
+    }
 
     /// SQLite reuses the space of its log, so writes can succeed on a full disk for a long time.
     /// Blocks while the disk hangs.
@@ -39,10 +42,6 @@ final class StoreHealth: Sendable {
         let freeBytes = Double(disk.f_bavail) * Double(disk.f_frsize)
         lacksSpace.store(hasSize && freeBytes < Self.freeBytesMin, ordering: .relaxed)
     }
-
-    func beganWrite() { writeStart.store(Clocks.monotonic, ordering: .relaxed) }
-
-    func endedWrite() { writeStart.store(0, ordering: .relaxed) }
 
     func succeeded() { hasFailed.store(false, ordering: .relaxed) }
 
@@ -68,6 +67,25 @@ final class StoreHealth: Sendable {
                     "from": "\(format.rawValue)", "to": "\(StoreFormat.current.rawValue)",
                     "kept": "\(folder)/\(kept)",
                 ])
+        case .lost(let cause, let kept):
+            failures.add(1, ordering: .relaxed)
+            logger.error(
+                """
+                this node starts without its store: wait until it has copied from another node, \
+                restore a backup, or accept the loss by deleting the marker
+                """,
+                metadata: [
+                    "reason": "\(cause)", "kept": "\(kept.map { "\(folder)/\($0)" } ?? "nothing")",
+                    "marker": "\(LossMarker(in: folder).path)",
+                ])
+        case .incomplete(let cause):
+            failures.add(1, ordering: .relaxed)
+            logger.error(
+                """
+                the store has lost records: wait until this node has copied from another node, \
+                restore a backup, or accept the loss by deleting the marker
+                """,
+                metadata: ["reason": "\(cause)", "marker": "\(LossMarker(in: folder).path)"])
         case .problem(let reason):
             failures.add(1, ordering: .relaxed)
             logger.error(

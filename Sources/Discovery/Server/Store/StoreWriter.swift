@@ -32,6 +32,9 @@ final class StoreWriter: Sendable {
     /// twentieth of a core as long as that is enough.
     private static let pauseFactor: Int64 = 19
 
+    private static let partsWaitingMax = 4
+    private static let closingTime = DispatchTimeInterval.seconds(8)
+
     /// Throws only if another process uses the folder.
     init(settings: StoreSettings, limits: WireLimits, logger: Logger) throws(StoreInUse) {
         let health = StoreHealth(folder: settings.folder, logger: logger)
@@ -49,17 +52,24 @@ final class StoreWriter: Sendable {
     var isHung: Bool { health.isHung }
     var isDiskFull: Bool { health.isDiskFull }
 
-    /// Whether the store holds records that the node has not been given. Waits for a write.
-    var isUnread: Bool { state.withLock { $0.store != nil && !$0.isLoaded } }
+    /// Whether the store lacks records that it once had.
+    var isLost: Bool { health.isLost }
+
+    /// Whether the node may lack records that its store holds or has held. Waits for a write.
+    var mayWithholdRecords: Bool { isLost || state.withLock { $0.store != nil && !$0.isLoaded } }
 
     /// Hands the node what the store holds, and later says when a transaction is written. `tell` is
-    /// called on the caller's thread, and then on the queue.
+    /// called on one thread at a time, and has had the store's records when this returns.
     func start(tell: @escaping @Sendable (Input) -> Void) {
         guard isOpen else { return }
         self.tell.function = tell
         health.measureDisk()
-        repeatEvery(milliseconds: 5_000, "disk") { [health] in health.measureDisk() }
-        do { try load() } catch { health.cannotStart(error) }
+        repeatEvery(milliseconds: 5_000, "disk") { [weak self] in
+            self?.health.measureDisk()
+            self?.queue.async { [weak self] in self?.lookForMarker() }
+        }
+        do { try load(inParts: true) } catch { health.cannotStart(error) }
+        lookForMarker()
     }
 
     func write(_ transaction: Transaction) {
@@ -75,13 +85,35 @@ final class StoreWriter: Sendable {
         if !isWorking { queue.sync { attempt() } }
     }
 
-    /// Waits until the node has heard of the transaction under way. Leaves one tidy file behind.
-    func close() { queue.sync { state.withLock { $0.store = nil } } }
+    /// Waits until the node has heard of the transaction under way, unless the disk hangs. Leaves
+    /// one tidy file behind.
+    func close() {
+        let closed = DispatchSemaphore(value: 0)
+        queue.async { [self] in
+            state.withLock { $0.store = nil }
+            closed.signal()
+        }
+        _ = closed.wait(timeout: .now() + StoreWriter.closingTime)
+    }
 
-    private func load() throws(StoreError) {
+    private func lookForMarker() { if health.lookForMarker() { say(.storeLost(health.isLost)) } }
+
+    /// Only the first attempt is `inParts`, so that the parts of failed attempts do not add up.
+    private func load(inParts: Bool) throws(StoreError) {
         let input = try state.withLock { state throws(StoreError) -> Input? in
             guard !state.isLoaded, let store = state.store else { return nil }
-            let stored = try store.load()
+            // The node merges one part while the next ones are read.
+            let merging = DispatchQueue(label: "discovery.restore")
+            let room = DispatchSemaphore(value: StoreWriter.partsWaitingMax)
+            defer { merging.sync {} }
+            let takePart = { (part: Transaction) in
+                room.wait()
+                merging.async { [self] in
+                    say(.restored(part))
+                    room.signal()
+                }
+            }
+            let stored = try store.load(takePart: inParts ? takePart : nil)
             state.isLoaded = true
             return .restored(stored)
         }
@@ -89,10 +121,11 @@ final class StoreWriter: Sendable {
     }
 
     private func attempt() {
-        health.beganWrite()
-        defer { health.endedWrite() }
+        health.write.begin()
+        defer { health.write.end() }
         do throws(StoreError) {
-            try load()
+            try load(inParts: false)
+            let mayMark = state.withLock { $0.pending?.startsOver == true }
             let start = ProcessorUse.now
             let written = try state.withLock { state throws(StoreError) -> Store.Written? in
                 guard let pending = state.pending else { return nil }
@@ -102,6 +135,7 @@ final class StoreWriter: Sendable {
             }
             guard let written else { return }
             health.succeeded()
+            if mayMark || written == .emptied || health.isLost { lookForMarker() }
             let use = ProcessorUse.now - start
             let pause = use.others > use.wall / 2 ? use.own * StoreWriter.pauseFactor : 0
             say(.saved(isEmpty: written == .emptied, pause: TimeSpan(nanoseconds: pause)))

@@ -27,6 +27,7 @@ enum ConsumerCoding {
         out.append(Field.host, string: row.consumer.host)
         out.append(Field.lastRead, fixed64: row.lastRead)
         out.append(Field.weightUse, varint: UInt64(row.weightUse.rawValue))
+        if !row.zone.isEmpty { out.append(Field.zone, string: row.zone) }
     }
 
     static func filter(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
@@ -65,7 +66,7 @@ enum ConsumerCoding {
     {
         var (message, client, host, lastRead) = (message, ClientIdentity(), "", WallTime.epoch)
         var (env, appid): ([UInt8], [UInt8]) = ([], [])
-        var weightUse: WeightUse?
+        var (weightUse, zone) = (WeightUse?.none, "")
         while let (field, value) = try message.next(Schema.Consumer.self, bytes) {
             switch field {
             case .env: env = bytes.copy(try value.range())
@@ -75,6 +76,7 @@ enum ConsumerCoding {
             case .protocolName: client.protocolName = try RecordReader.string(value.range(), bytes)
             case .host: host = try RecordReader.string(value.range(), bytes)
             case .weightUse: weightUse = WeightUse(rawValue: try value.varint(UInt8.self))
+            case .zone: zone = try RecordReader.string(value.range(), bytes)
             case .lastRead: lastRead = try value.wallTime()
             }
         }
@@ -83,6 +85,6 @@ enum ConsumerCoding {
         }
         return ConsumerPage.Row(
             Consumer(of: app, client: client, host: host), lastRead: lastRead,
-            weightUse: weightUse ?? .unknown)
+            weightUse: weightUse ?? .unknown, zone: zone)
     }
 }

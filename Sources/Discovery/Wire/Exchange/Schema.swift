@@ -52,6 +52,7 @@ enum Schema {
     enum Entries: UInt8, ProtobufField {
         case buckets = 1
         case entries = 2
+        case zone = 3
     }
 
     enum Entry: UInt8, ProtobufField {
@@ -77,6 +78,10 @@ enum Schema {
         case unsteady = 7
         case isStuttering = 8
         case backlogZones = 9
+        case forgottenUntil = 10
+        case formerName = 11
+        case lacksHistory = 12
+        case lacksRemovals = 13
     }
 
     enum Heard: UInt8, ProtobufField {
@@ -289,5 +294,6 @@ enum Schema {
         case host = 6
         case lastRead = 7
         case weightUse = 8
+        case zone = 9
     }
 }

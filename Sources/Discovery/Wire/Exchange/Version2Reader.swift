@@ -139,6 +139,7 @@ struct Version2Reader {
             case .buckets: entries.buckets += try value.packedVarints(UInt16.self, bytes)
             case .entries:
                 if let entry = try entry(value.reader(), bytes) { entries.instances.append(entry) }
+            case .zone: entries.zone = try name(value, bytes)
             }
         }
         return entries
@@ -180,6 +181,10 @@ struct Version2Reader {
             case .unsteady: reply.unsteady.append(try name(value, bytes))
             case .isStuttering: reply.isStuttering = try value.flag()
             case .backlogZones: reply.backlogZones.append(try name(value, bytes))
+            case .forgottenUntil: reply.forgottenUntil = try value.version()
+            case .formerName: reply.formerName = try name(value, bytes)
+            case .lacksHistory: reply.lacksHistory = try value.flag()
+            case .lacksRemovals: reply.lacksRemovals = try value.flag()
             }
         }
         return reply

@@ -116,6 +116,7 @@ enum Version2Writer {
                 out.append(Schema.Entry.digest, fixed64: entry.digest)
             }
         }
+        if let zone = entries.zone { out.append(Schema.Entries.zone, bytes: zone.utf8) }
     }
 
     private static func append(_ reply: ChangesReply, to out: inout [UInt8]) {
@@ -138,6 +139,10 @@ enum Version2Writer {
         for address in reply.unsteady { out.append(Field.unsteady, bytes: address.utf8) }
         if reply.isStuttering { out.append(Field.isStuttering, flag: true) }
         for zone in reply.backlogZones { out.append(Field.backlogZones, bytes: zone.utf8) }
+        if let version = reply.forgottenUntil { out.append(Field.forgottenUntil, fixed64: version) }
+        if let name = reply.formerName { out.append(Field.formerName, bytes: name.utf8) }
+        if reply.lacksHistory { out.append(Field.lacksHistory, flag: true) }
+        if reply.lacksRemovals { out.append(Field.lacksRemovals, flag: true) }
     }
 
     private static func append(

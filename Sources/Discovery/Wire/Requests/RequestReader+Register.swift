@@ -17,6 +17,21 @@ extension RequestReader {
             key: key, content: content, status: status, sender: fields.sender, version: version)
     }
 
+    /// Reads edit, which has the parameters of register, and `dry_run`.
+    mutating func edit() throws(Rejection) -> Operation {
+        var edit = try registration()
+        (edit.isEdit, edit.sender) = (true, .client)
+        return try strictFlag(.dryRun) ? .examine(.edit(edit)) : .register(edit)
+    }
+
+    func requiredApp() throws(Rejection) -> AppKey {
+        let (env, appid) = (try fields.required(.env, limits), try fields.required(.appid, limits))
+        guard let app = AppKey(env: array(env), appid: array(appid)) else {
+            throw Rejection("the names are too long")
+        }
+        return app
+    }
+
     private func registeredStatus() throws(Rejection) -> InstanceStatus {
         let range = fields.first(.status)
         if range.isEmpty { throw Rejection(FieldName.status.missing) }

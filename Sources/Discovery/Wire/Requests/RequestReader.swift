@@ -80,7 +80,8 @@ package struct RequestReader: ~Copyable {
             let query = try fetchMany(&batch).judgedAlone(weights: .ignored)
             return (.query(query), asks(for: "liveness") ? .liveness : .fetchs(requestedShape))
         case .fetchAll:
-            let format: ResponseFormat = asks(for: "registered") ? .registered : .plain
+            let format: ResponseFormat =
+                asks(for: "registered") ? .registered : asks(for: "held") ? .held : .plain
             return (.query(Query(.everything).judgedAlone(weights: .ignored)), format)
         case .poll: return (.query(try poll(holdHeader, &batch).judgedAlone()), .poll)
         case .polls:
@@ -104,6 +105,11 @@ package struct RequestReader: ~Copyable {
         case .splitUpdate: return (.steer(try splitUpdateRequest()), .plain)
         case .warmUp: return (.steer(try warmUpRequest()), .plain)
         case .orders: return (.orders(try orderedApp()), .plain)
+        case .status: return (.status, .plain)
+        case .edit: return (try edit(), .plain)
+        case .registered: return (.examine(.registered(try requiredApp())), .plain)
+        case .unchecked: return (.examine(.unchecked(try requiredApp())), .plain)
+        case .search, .imported: throw Rejection("this route has a reader of its own")
         case .exchange:
             let version = try ExchangeReader.version(of: body)
             return (.exchange(try ExchangeReader.exchange(body, limits), version), .plain)

@@ -3,16 +3,16 @@
 package enum Route: UInt8, CaseIterable, Sendable {
     case register, renew, cancel, set, fetch, fetchs, fetchAll, poll, polls, balance, nodes,
         exchange, drain, undrain, drains, why, schedule, evacuate, orders, events, consumers, split,
-        warmUp, splitUpdate
+        warmUp, splitUpdate, status, search, imported, edit, registered, unchecked
 
     /// Writes and exchanges are POST, reads are GET; the other method is answered 405.
     package var isPost: Bool {
         switch self {
         case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate,
-            .split, .warmUp, .splitUpdate:
+            .split, .warmUp, .splitUpdate, .edit:
             true
         case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .orders,
-            .events, .consumers:
+            .events, .consumers, .status, .search, .imported, .registered, .unchecked:
             false
         }
     }
@@ -44,8 +44,45 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .split: "split"
         case .warmUp: "warm-up"
         case .splitUpdate: "split/update"
+        case .status: "status"
+        case .search: "search"
+        case .imported: "imported"
+        case .edit: "edit"
+        case .registered: "registered"
+        case .unchecked: "unchecked"
         }
     }
 
     package var path: String { "/discovery/" + name }
+
+    /// How many seconds a working node may take. `discovery forward` then asks the next node, and a
+    /// command waits a little longer.
+    package var seconds: Int {
+        switch self {
+        // Native clients wait long enough for a second node.
+        case .register, .renew, .cancel, .set, .edit, .nodes, .status, .drain, .undrain, .schedule,
+            .evacuate, .split, .splitUpdate, .warmUp:
+            5
+        // Longer than a node holds a poll, and shorter than any native client waits for one.
+        case .poll, .polls, .fetch, .fetchs, .balance, .registered, .unchecked, .imported, .drains,
+            .orders, .why, .consumers, .exchange:
+            39
+        // A held request for events may then wait for the peers.
+        case .events, .search: 60
+        case .fetchAll: 120
+        }
+    }
+
+    /// The first release that serves the route; nil if bilibili nodes serve it too.
+    package var release: String? {
+        switch self {
+        case .register, .renew, .cancel, .set, .fetch, .fetchs, .fetchAll, .poll, .polls, .nodes:
+            nil
+        case .balance, .exchange, .drain, .undrain, .drains, .why: "1.0"
+        case .schedule, .evacuate, .orders, .imported: "1.2"
+        case .events, .consumers, .split, .warmUp: "1.3"
+        case .splitUpdate, .status, .search: "1.4"
+        case .edit, .registered, .unchecked: "1.5"
+        }
+    }
 }

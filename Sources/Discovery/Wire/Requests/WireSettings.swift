@@ -17,7 +17,7 @@ package struct WireLimits: Sendable, Equatable {
     /// can count.
     package var metadataBytesMax = 60_000
     /// Applications in one fetchs or polls. A held poll has a subscription for each of them.
-    package var appsMax = 200
+    package var appsMax = 1_000
     /// Hosts in one set.
     package var hostsMax = 1_000
     /// Bytes of a JSON body. Everything a register may hold fits into a tenth of it.

@@ -15,7 +15,7 @@ package enum RegistryWriter {
         let isAsRegistered = format == .registered
         var last: InstanceKey?
         out.append(ResponseWriter.dataHead + "{")
-        for row in view.listed({ _ in true }) {
+        for row in view.listed(andUnlisted: format != .plain, { _ in true }) {
             let key = row.instance.key
             if let last, last.packed[last.appid.range] == key.packed[key.appid.range] {
                 out.append(",")
@@ -38,8 +38,8 @@ package enum RegistryWriter {
 extension RegistryView {
     /// The rows that fit, in the order of Go nodes. An instance that was cancelled and registered
     /// again while the registry was being copied is there twice. Only the newer row counts.
-    package func listed(_ fits: (InstanceKey) -> Bool) -> [Row] {
-        let sorted = rows.filter { fits($0.instance.key) }
+    package func listed(andUnlisted: Bool = false, _ fits: (InstanceKey) -> Bool) -> [Row] {
+        let sorted = (andUnlisted ? rows + unlisted : rows).filter { fits($0.instance.key) }
             .sorted { $0.instance.key.isListed(before: $1.instance.key) }
         var rows: [Row] = []
         rows.reserveCapacity(sorted.count)

@@ -11,6 +11,8 @@ package enum ResponseFormat: Hashable, Sendable {
     case liveness
     /// `fetch/all` with what the clients have registered, whatever their health and the rules.
     case registered
+    /// `fetch/all` with the unlisted instances, which `registered` has too.
+    case held
     case poll
     case polls
     /// `polls` with cursors.
@@ -23,7 +25,7 @@ package enum ResponseFormat: Hashable, Sendable {
         switch outcome {
         case .apps(let views, _): views.isEmpty && isAboutOneApp ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status:
+            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status, .examined:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404
@@ -35,7 +37,7 @@ package enum ResponseFormat: Hashable, Sendable {
     var isAboutOneApp: Bool {
         switch self {
         case .fetch, .poll, .balance: true
-        case .plain, .renew, .fetchs, .liveness, .registered, .polls, .deltas: false
+        case .plain, .renew, .fetchs, .liveness, .registered, .held, .polls, .deltas: false
         }
     }
 
@@ -47,7 +49,8 @@ package enum ResponseFormat: Hashable, Sendable {
     package var shape: InstancesShape {
         switch self {
         case .fetch(let shape), .fetchs(let shape): shape
-        case .plain, .renew, .liveness, .registered, .poll, .polls, .deltas, .balance: .byZone
+        case .plain, .renew, .liveness, .registered, .held, .poll, .polls, .deltas, .balance:
+            .byZone
         }
     }
 }

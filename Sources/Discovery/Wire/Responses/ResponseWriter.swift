@@ -40,14 +40,18 @@ package enum ResponseWriter {
             }
         case .everything(let view): RegistryWriter.append(view, as: format, to: &out) { _ in }
         case .unchanged: out.append(#"{"code":-304,"message":"-304","ttl":1}"#)
-        case .nodes(let nodes): append(nodes, to: &out)
-        case .drained(let report): DrainWriter.append(report, to: &out)
-        case .drains(let drains): DrainWriter.append(drains, to: &out)
-        case .steered(let report): TrafficWriter.append(TrafficWriter.tree(of: report), to: &out)
-        case .orders(let listing): TrafficWriter.append(TrafficWriter.tree(of: listing), to: &out)
-        case .events(let report): EventWriter.append(report, to: &out)
-        case .feed(let page): EventWriter.append(page, to: &out)
-        case .consumers(let report, let view): ConsumerWriter.append(report, among: view, to: &out)
+        case .nodes(let nodes): append(data: nodes.map(API.Node.init), to: &out)
+        case .drained(let report): append(data: API.DrainReport(report), to: &out)
+        case .drains(let drains): append(data: drains.map(API.Drain.init), to: &out)
+        case .steered(let report): append(data: API.RuleReport(report), to: &out)
+        case .orders(let listing): append(data: API.Rules(listing), to: &out)
+        case .events(let report): append(data: API.Story(report), to: &out)
+        case .feed(let page): append(data: API.EventPage(page), to: &out)
+        case .consumers(let report, let view):
+            append(data: API.Consumers(report, among: view), to: &out)
+        case .examined(.instances(let instances)): appendAsRegistered(instances, to: &out)
+        case .examined(.edit(let key, let before, let after)):
+            append(data: API.Edit(of: key, before: before, after: after), to: &out)
         case .exchanged(let reply, let version): ExchangeWriter.append(reply, in: version, to: &out)
         case .refused(let refusal, let message): append(refusal, message, to: &out)
         case .catalog, .inspection, .status:
@@ -120,17 +124,19 @@ package enum ResponseWriter {
         out.append("}}")
     }
 
-    private static func append(_ nodes: [NodeEntry], to out: inout [UInt8]) {
+    private static func append(data: some JSONCodable, to out: inout [UInt8]) {
+        out.append(dataHead + data.tree.json + "}")
+    }
+
+    private static func appendAsRegistered(_ instances: [Instance], to out: inout [UInt8]) {
         out.append(dataHead + "[")
-        for (index, node) in nodes.enumerated() {
-            out.append(index == 0 ? #"{"addr":"# : #",{"addr":"#)
-            out.append(quoted: node.address.utf8.span)
-            out.append(#","status":"#)
-            out.append(number: Int64(node.status))
-            out.append(#","zone":"#)
-            out.append(quoted: node.zone.utf8.span)
-            if node.isStoreFailing { out.append(#","store_failing":true"#) }
-            out.append(node.isRefusing ? #","refusing":true}"# : "}")
+        let sorted = instances.sorted { $0.key.isListed(before: $1.key) }
+        for (index, held) in sorted.enumerated() {
+            if index > 0 { out.append(",") }
+            let instance = held.asRegistered
+            out.append(addingCapacity: InstanceWriter.bound(instance, env: nil)) { out in
+                InstanceWriter.write(instance, renewed: instance.registered, env: nil, to: &out)
+            }
         }
         out.append("]}")
     }

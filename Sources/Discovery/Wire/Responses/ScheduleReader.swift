@@ -1,32 +1,60 @@
 package import DiscoveryCore
 
-/// Reads a scheduler file: JSON, for one application in one env.
+/// Reads a scheduler file: JSON, for one application in one env, or a list of such objects.
 ///
-/// Both forms of bilibili/discovery are accepted: `clients`, as Go nodes read it, and `zones`, a
-/// list of `src` and `dst`, as in the example file of bilibili/discovery. That file lists several
-/// applications; here each has a file of its own.
+/// Both forms of bilibili/discovery are accepted: `clients`, as in its release 1.2, and `zones`, a
+/// list of `src` and `dst`, as in the file for all apps of its release 1.1.
 package enum ScheduleReader {
-    /// The limit for a file, and for the schedule that is made of it. The schedule is repeated in
-    /// every answer about its application.
+    /// The limit for one schedule, which is repeated in every answer about its application.
     package static let bytesMax = 65_536
+    package static let fileBytesMax = 1 << 20
     package static let weightRange = 0...Int64(Int32.max)
+
+    package struct Content: Sendable {
+        package var schedules: [Scheduled] = []
+        /// Whether the file is a list of apps. The clients of such a file read the shape `array`.
+        package var isList = false
+        /// Whether a schedule has the form `zones`, as the shape `array` has.
+        package var hasArrayForm = false
+
+        package init(isList: Bool = false) { self.isList = isList }
+    }
 
     /// Throws a sentence that names the key, what was found, and what is allowed.
     package static func read(
         _ text: Span<UInt8>, shape: SchedulerShape
-    ) throws(Rejection) -> Scheduled {
+    ) throws(Rejection) -> Content {
         var parser = JSONParser("the file")
         let tree = try parser.tree(text)
         try parser.end(text)
-        guard case .object(let members) = tree else {
-            throw File.wrong(
-                "the file", tree.found,
-                allowed: "an object with app_id, env and clients, for one application")
-        }
         if let (name, offset) = parser.duplicate {
             throw Rejection(
                 "the key \(Message.quote(name)) appears twice in the object at "
                     + JSONMistake.place(of: offset, in: text))
+        }
+        var (content, apps) = (Content(isList: tree.itemsIfAny != nil), Set<AppKey>())
+        for (index, item) in (tree.itemsIfAny ?? [tree]).enumerated() {
+            do throws(Rejection) {
+                let scheduled = try schedule(item, content.isList ? "the item" : "the file", shape)
+                guard apps.insert(scheduled.app).inserted else {
+                    throw Rejection("an earlier item has the same app_id and env")
+                }
+                content.schedules.append(scheduled)
+            } catch {
+                throw content.isList ? Rejection("item \(index + 1): \(error.message)") : error
+            }
+            if item["zones"] != .null { content.hasArrayForm = true }
+        }
+        return content
+    }
+
+    private static func schedule(_ tree: JSONTree, _ name: String, _ shape: SchedulerShape)
+        throws(Rejection) -> Scheduled
+    {
+        guard case .object(let members) = tree else {
+            throw File.wrong(
+                name, tree.found,
+                allowed: "an object with app_id, env and clients, for one application")
         }
         var file = File()
         for member in members { try file.take(member.name, member.value) }

@@ -13,10 +13,8 @@ package enum SchedulerShape: String, Sendable, CaseIterable {
 }
 
 extension ScheduleFormat {
-    /// In the shape of Go nodes a file is shown as they show it.
     package init(_ shape: SchedulerShape) {
-        self.init(name: shape.rawValue, showsFilesWhole: shape != .array, isChosen: shape != .auto)
-        {
+        self.init(name: shape.rawValue, isForGoSDK: shape == .array, isChosen: shape != .auto) {
             ZoneSchedule.encoded($0, $1, shape)
         }
     }

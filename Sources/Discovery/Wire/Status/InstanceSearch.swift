@@ -3,8 +3,6 @@ package import DiscoveryCore
 /// Finds instances in all apps of an env. The response has the form of `fetchs` with
 /// `format=liveness`, without timestamps.
 package struct InstanceSearch: Hashable, Sendable {
-    package static let path = "/discovery/search"
-
     /// Empty: all.
     package var appids: Set<[UInt8]> = []
     package var zone: [UInt8]?
@@ -61,15 +59,16 @@ package struct InstanceSearch: Hashable, Sendable {
     ) throws(Failure) {
         var (notServing, isFirst) = ([UInt8](), true)
         out.append(ResponseWriter.dataHead + "{")
-        for app in view.apps {
-            let appid = Array(app.key.packed[app.key.appid.range])
-            guard appids.isEmpty || appids.contains(appid) else { continue }
-            let found = app.instances.filter(admits)
+        // In a catalog of all envs, several apps may have one name.
+        let apps = Dictionary(grouping: view.apps) { Array($0.key.packed[$0.key.appid.range]) }
+        for appid in apps.keys.sorted(by: { $0.lexicographicallyPrecedes($1) })
+        where appids.isEmpty || appids.contains(appid) {
+            let found = apps[appid, default: []].flatMap { $0.instances.filter(admits) }
             if found.isEmpty { continue }
             if !exchange(&isFirst, with: false) { out.append(",") }
             out.append(quoted: appid.span)
-            let zones = Dictionary(grouping: found.map(Self.tree)) { $0["zone"].text }
-            let instances = JSONTree.record(zones.mapValues { .list($0) })
+            let zones = Dictionary(grouping: found.map(API.Instance.init), by: \.key.zone)
+            let instances = JSONTree.record(zones.mapValues(\.tree.sorted))
             out.append(":" + JSONTree.record(["instances": instances]).json)
             for instance in found where instance.state != .serving {
                 if !notServing.isEmpty { notServing.append(",") }
@@ -80,23 +79,5 @@ package struct InstanceSearch: Hashable, Sendable {
         out.append(#"},"not_serving":["#)
         out += notServing
         out.append("]}")
-    }
-
-    private static func tree(of instance: Instance) -> JSONTree {
-        func text(_ bytes: some Collection<UInt8>) -> String {
-            String(decoding: bytes, as: UTF8.self)
-        }
-        let (key, content) = (instance.key, instance.shown.unpacked)
-        let metadata = content.metadata.map { (text($0.key), JSONTree.text(text($0.value))) }
-        return .record([
-            "env": .text(text(key.packed[key.env.range])),
-            "appid": .text(text(key.packed[key.appid.range])),
-            "zone": .text(text(key.packed[key.zone.range])),
-            "hostname": .text(text(key.packed[key.hostname.range])),
-            "region": .text(text(content.region)), "version": .text(text(content.version)),
-            "addrs": .texts(content.addrs.map { text($0) }),
-            "metadata": .record(Dictionary(metadata) { $1 }),
-            "status": .integer(Int64(instance.status.rawValue)),
-        ])
     }
 }

@@ -5,7 +5,7 @@ package struct NodeStatus: Sendable {
     /// A node of the cluster, as the responding node sees it.
     package struct Member: Sendable {
         package let entry: NodeEntry
-        /// Nil for a seed that is not registered.
+        /// Nil for a seed that this process has never seen registered.
         package let name: String?
         let version: String
         /// Nil for the responding node.
@@ -16,7 +16,6 @@ package struct NodeStatus: Sendable {
         package var title: String { name.map { "\($0) (\(entry.address))" } ?? entry.address }
     }
 
-    package static let path = "/discovery/status"
     /// A fault of the network can take every app down.
     private static let problemsMax = 200
 
@@ -26,7 +25,10 @@ package struct NodeStatus: Sendable {
     package var problems: [Problem] = []
 
     /// `name`, `version`: those of the responding node, which is not registered while it joins.
-    package init(_ facts: NodeFacts, name: String, version: String) {
+    /// `lastNames`: by address, for the peers that are not registered.
+    package init(
+        _ facts: NodeFacts, name: String, version: String, lastNames: [String: String] = [:]
+    ) {
         var registered: [Substring: Instance] = [:]
         for instance in facts.registered {
             let url = String(decoding: instance.content.unpacked.addrs.first ?? [], as: UTF8.self)
@@ -40,37 +42,41 @@ package struct NodeStatus: Sendable {
                 entry: entry,
                 name: instance.map {
                     String(decoding: $0.key.packed[$0.key.hostname.range], as: UTF8.self)
-                },
+                } ?? lastNames[entry.address],
                 version: String(decoding: instance?.content.unpacked.version ?? [], as: UTF8.self),
                 link: links[entry.address])
         }
     }
 
-    package var tree: JSONTree {
-        .record([
-            "nodes": .list(members.map(\.tree)),
-            "problems": .list(problems.prefix(Self.problemsMax).map(\.tree)),
-            "more_problems": .count(max(0, problems.count - Self.problemsMax)),
-        ])
+    /// A problem that forbids a restart is the last to be left out.
+    package var body: API.Status {
+        let blocking = problems.indices.filter { problems[$0].blocksRestart }
+        let ranked = blocking + problems.indices.filter { !problems[$0].blocksRestart }
+        var body = API.Status()
+        body.nodes = members.map(\.body)
+        body.problems = ranked.prefix(Self.problemsMax).sorted().map { API.Problem(problems[$0]) }
+        body.moreProblems = problems.count - body.problems.count
+        if body.moreProblems > 0 { body.moreBlocking = max(0, blocking.count - Self.problemsMax) }
+        return body
     }
 
-    package var response: String { ResponseWriter.dataHead + tree.json + "}" }
+    package var response: String { ResponseWriter.dataHead + body.tree.json + "}" }
 }
 
 extension NodeStatus.Member {
-    fileprivate var tree: JSONTree {
-        var members: [String: JSONTree] = [
-            "name": name.map { .text($0) } ?? .null, "address": .text(entry.address),
-            "zone": .text(entry.zone), "version": .text(version),
-            "reachable": .boolean(isReachable), "bilibili": .boolean(link?.kind == .go),
-        ]
+    fileprivate var body: API.Member {
+        var body = API.Member()
+        body.name = name
+        body.address = entry.address
+        body.zone = entry.zone
+        body.version = version
+        body.isReachable = isReachable
+        body.isBilibili = link?.kind == .go
         if let link, link.isTarget {
-            members["writes_queued"] = .count(link.writesQueued)
-            members["lag_milliseconds"] = .integer(link.lag / TimeSpan.millisecond)
+            body.writesQueued = link.writesQueued
+            body.lagMilliseconds = link.lag / TimeSpan.millisecond
         }
-        if let link, link.statistics.comparisons > 0 {
-            members["divergent"] = .count(link.statistics.divergent)
-        }
-        return .record(members)
+        if let link, link.statistics.comparisons > 0 { body.divergent = link.statistics.divergent }
+        return body
     }
 }

@@ -8,11 +8,14 @@ package struct Problem: Equatable, Sendable {
         case nameTaken = "name_taken"
         case peerUnreachable = "peer_unreachable"
         case peerRefusing = "peer_refusing"
+        case peerRefused = "peer_refused"
         case peerUnsteady = "peer_unsteady"
         case peerBehind = "peer_behind"
         case packetLoss = "packet_loss"
         case wrongClock = "wrong_clock"
         case storeFailing = "store_failing"
+        case storeLost = "store_lost"
+        case auditFailing = "audit_failing"
         case cannotStart = "cannot_start"
         case fileIgnored = "file_ignored"
         case settingsDiffer = "settings_differ"
@@ -20,15 +23,19 @@ package struct Problem: Equatable, Sendable {
         case evictionsPaused = "evictions_paused"
         case massTimeout = "mass_timeout"
         case appDown = "app_down"
+        case appDegraded = "app_degraded"
         case appFailingOpen = "app_failing_open"
         case ruleIneffective = "rule_ineffective"
+        case instancesStranded = "instances_stranded"
+        case maintenanceInherited = "maintenance_inherited"
 
         /// How long the cause has to last before it is listed. A link is unsteady for 20 s after
-        /// every restart, one late response makes a clock look slow, and a burst loses packets.
+        /// every restart, one late response makes a clock look slow, a burst loses packets, and
+        /// new instances may fail until their first check.
         package var grace: TimeSpan {
             switch self {
             case .peerUnsteady: 30 * TimeSpan.second
-            case .wrongClock, .packetLoss: 10 * TimeSpan.second
+            case .wrongClock, .packetLoss, .appDegraded: 10 * TimeSpan.second
             default: .zero
             }
         }
@@ -53,12 +60,5 @@ package struct Problem: Equatable, Sendable {
     ) {
         (self.kind, self.subject, self.severity, self.text) = (kind, subject, severity, text)
         (self.blocksRestart, self.app) = (blocksRestart, app)
-    }
-
-    package var tree: JSONTree {
-        .record([
-            "kind": .text(kind.rawValue), "subject": .text(subject), "text": .text(text),
-            "severity": .text(severity.rawValue), "blocks_restart": .boolean(blocksRestart),
-        ])
     }
 }

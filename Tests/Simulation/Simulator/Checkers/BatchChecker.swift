@@ -9,6 +9,9 @@ final class BatchChecker: Checker {
     private struct Flow {
         /// Whether a batch has failed, and no work has been delivered since.
         var hasFailed = false
+        /// The node's count of failed calls before that batch. A call that it has given up, as when
+        /// the relay changes, does not raise the count.
+        var failedBefore = 0
         /// The node gives up all calls at one failure, and ignores how the earlier calls end.
         var lastFailure = TimeSpan.min
         /// The full batches in a row, sent while heartbeats waited and none were under way.
@@ -29,14 +32,16 @@ final class BatchChecker: Checker {
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
         case .started(let host): flows[host.index] = [:]
+        // A peer that is found again has a new link.
+        case .noted(let host, .peerForgotten(let address, _)): flows[host.index]?[address] = nil
         case .replied(let host, let call, let reply):
             guard case .exchange(let exchange) = call.request else { break }
             var flow = flows[host.index]?[call.address] ?? Flow()
             let sent = call.limit - ClusterSettings().callDurationMax
             switch (exchange, reply.outcome) {
             case (.changes, .noAnswer(_)) where sent >= flow.lastFailure:
-                if world.report(of: call.address, at: host)?.isReachable == true {
-                    flow.hasFailed = true
+                if let report = world.report(of: call.address, at: host), report.isReachable {
+                    (flow.hasFailed, flow.failedBefore) = (true, report.statistics.callsFailed)
                 }
             case (.compare, _), (_, .noAnswer(_)): break
             case (.changes(let changes), _)
@@ -50,6 +55,11 @@ final class BatchChecker: Checker {
             guard case .exchange(.changes(let changes)) = call.request,
                 world.host(at: call.address)?.zone != host.zone
             else { break }
+            // The heartbeats for a zone may go through another relay for a while.
+            for peer in world.hosts
+            where !changes.renewals.isEmpty && peer.zone == world.host(at: call.address)?.zone {
+                flows[host.index]?[peer.address]?.starving = 0
+            }
             return judge(changes, to: call.address, host, world).map {
                 "\(host.name) sends \(world.name(of: call.address)) \($0)"
             }
@@ -67,7 +77,9 @@ final class BatchChecker: Checker {
             $0.key.packed.count + Self.recordBytes + ($0.state?.content.packed.count ?? 0)
         }
         let size = sizes.reduce(0, +)
-        if flow.hasFailed, size > Self.window + Self.lanes * (sizes.max() ?? 0) {
+        if flow.hasFailed, size > Self.window + Self.lanes * (sizes.max() ?? 0),
+            world.report(of: address, at: host)?.statistics.callsFailed != flow.failedBefore
+        {
             return "\(size) bytes at once, although the last call has failed"
         }
         if host.calls.values.contains(where: { $0.address == address && $0.request.hasRenewals }) {

@@ -5,6 +5,8 @@ import DiscoveryGoNodes
 final class BoundChecker: Checker {
     let name = "bounds"
     let seesSteps = true
+    /// By host and peer: the outboxes that were over their limit at the last look.
+    private var overfull: Set<[String]> = []
 
     func see(_ observation: Observation, _ world: World) -> String? {
         guard case .stepped(let host) = observation, let own = host.own else { return nil }
@@ -30,11 +32,16 @@ final class BoundChecker: Checker {
             return nil
         }
         for peer in own.node.peerReports(at: host.clock.moment(at: world.now)) {
-            if case let waiting = peer.writesQueued - peer.writesUnderWay,
-                waiting > cluster.outboxMax
-            {
+            // The gate may open after an outbox was bounded. The next step bounds what that has let
+            // through.
+            let outbox = [host.name, "\(peer.address)"]
+            let mayOvershoot = overfull.remove(outbox) == nil && peer.zone != host.zoneName
+            let writesMax = cluster.outboxMax + (mayOvershoot ? cluster.outboxMax + 1 : 0)
+            let waiting = peer.writesQueued - peer.writesUnderWay
+            if waiting > cluster.outboxMax { overfull.insert(outbox) }
+            if waiting > writesMax {
                 return "\(host.name) has \(waiting) writes for \(peer.address), "
-                    + "\(cluster.outboxMax) are allowed"
+                    + "\(writesMax) are allowed"
             }
             // An instance may wait with its record and with a verdict.
             if peer.resendsQueued > 2 * own.node.instanceCount {

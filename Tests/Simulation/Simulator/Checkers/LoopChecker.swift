@@ -4,7 +4,8 @@ import DiscoveryGoNodes
 /// Checks that no node passes on too much. What another node of its zone has told it goes to
 /// nobody, and what another zone has told it goes to no other zone. And nothing is sent more often
 /// than it was written here, asked for, or lost on the way. An update that takes an instance out
-/// may bring the other instances of its app to the other zones once more.
+/// may bring the other instances of its app to the other zones once more. A process that has
+/// loaded no store may be sent each lasting tombstone once.
 ///
 /// Counted per instance and not per version, because a node sends the newest version that it holds
 /// by then.
@@ -43,6 +44,8 @@ final class LoopChecker: Checker {
     /// Failed calls. After each of them something may be sent again.
     private var failures: [Road: Int] = [:]
     private var asked: [Lane: Int] = [:]
+    /// The processes that have asked for the lasting tombstones, by host and incarnation.
+    private var copies: [Road: Set<[Int]>] = [:]
     private var sent: [Lane: Int] = [:]
     /// Like `sent`, but counted only once all nodes agree and little is written. Finds nodes that
     /// tell each other the same again and again, each time with a reason.
@@ -60,6 +63,10 @@ final class LoopChecker: Checker {
         case .noted(let host, .survivedCancel(let instance)),
             .noted(let host, .reinstated(let instance)):
             written[holder(host, instance.key), default: 0] += 1
+        // Another zone may ask any node for the update.
+        case .noted(let host, .added(let instance)), .noted(let host, .replaced(let instance)):
+            guard instance.ownStatus != .up else { break }
+            withdrawals[host.index, default: [:]][instance.key.app, default: 0] += 1
         default: break
         }
         return nil
@@ -105,6 +112,9 @@ final class LoopChecker: Checker {
                 ask(changes.key(of: changes.renewals[Int(index)]))
             }
             for record in reply.newer { learn(record) }
+            if reply.lacksRemovals {
+                copies[road, default: []].insert([target.index, target.incarnation])
+            }
         case (_, .exchanged(.entries(let differences))):
             for key in differences.wanted { ask(key) }
             for record in differences.records { ask(record.key) }
@@ -144,11 +154,17 @@ final class LoopChecker: Checker {
             let allowed =
                 (written[holder] ?? 0) + (passedOn ?? 0)
                 + (failures[road] ?? 0) + (asked[lane] ?? 0) + (contacts[lane]?.count ?? 1) - 1
-            if let count = sent[lane], count > allowed {
+            let forCopies = isLastingTombstone(key, in: call.request) ? copies[road]?.count : nil
+            if let count = sent[lane], count > allowed + (forCopies ?? 0) {
                 return what + "for the \(count). time, with reasons for \(allowed)"
             }
         }
         return nil
+    }
+
+    private func isLastingTombstone(_ key: InstanceKey, in request: NodeRequest) -> Bool {
+        guard case .exchange(.changes(let changes)) = request else { return false }
+        return changes.records.contains { $0.isLasting && $0.key == key }
     }
 
     /// Whether nodes disagree about an instance for good reason. One node has evicted it and

@@ -60,7 +60,8 @@ final class OvertakingChecker: Checker {
         -> String?
     {
         guard record.rule?.isEnd == false, record.origin.elementsEqual(host.address.utf8),
-            let time = given[host.index]?[record.key]
+            let time = given[host.index]?[record.key],
+            world.now - time < record.rule?.length ?? .zero
         else { return nil }
         let overtaken = debts[host.index]?.first { debt in
             guard debt.zone == zone, debt.write.time < time, debt.write.key.app == record.key.app,

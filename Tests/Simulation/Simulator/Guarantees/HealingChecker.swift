@@ -39,12 +39,23 @@ final class HealingChecker: Checker {
                 guard facts.wellSince[change.provider.index] ?? .max < world.healedAt else {
                     continue
                 }
+                if hasTakenEarlierWithdrawal(of: change.provider, at: host, world) { continue }
                 return "\(host.name) drops \(Names.text(change.provider.key)), which is healthy, "
                     + "\(Trace.text(world.now - world.healedAt)) s after the healing"
             }
         default: break
         }
         return nil
+    }
+
+    /// Whether the node holds a status 2 that the provider has set, and has since ended.
+    private func hasTakenEarlierWithdrawal(of provider: Provider, at host: Host, _ world: World)
+        -> Bool
+    {
+        guard let held = world.instance(provider.key, on: host), held.ownStatus == .waiting else {
+            return false
+        }
+        return world.oracle.writes(of: provider.key).contains { $0.version > held.version }
     }
 
     /// False if the node is about to take the instance out, for a reason that was true.
@@ -58,9 +69,12 @@ final class HealingChecker: Checker {
         else { return false }
         // The node has missed a cancel, which may arrive before the register that followed it.
         let held = world.instance(provider.key, on: host)?.version ?? .min
-        if world.oracle.writes(of: provider.key).contains(where: {
-            $0.kind == .cancel && $0.version >= held
-        }) {
+        let writes = world.oracle.writes(of: provider.key)
+        if writes.contains(where: { $0.kind == .cancel && $0.version >= held }) { return false }
+        // The node lists a process that has crashed, and may learn of that before the restart.
+        if world.hasPorts, provider.process.hasEverEnded,
+            writes.contains(where: { $0.version == held && $0.time < provider.process.started })
+        {
             return false
         }
         if facts.pathSince(from: host, to: provider, world) ?? .max < settled { return true }

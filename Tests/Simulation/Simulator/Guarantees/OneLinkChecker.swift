@@ -1,4 +1,5 @@
 import DiscoveryCore
+import DiscoveryGoNodes
 
 /// "One bad link is nobody's death": an instance that a node of its zone hears or reaches is up at
 /// every node that talks to that one.
@@ -12,15 +13,27 @@ final class OneLinkChecker: Checker {
     private static let comeback = 30 * TimeSpan.second
     /// How often the other nodes probe a hidden instance.
     private static let slowProbes = TimeSpan.minute
+    /// A thin link that is busy and has carried no batch for so long counts as cut.
+    private static let stall = 15 * TimeSpan.second
     private let facts: Facts
+    /// By host and zone: when the host has last delivered records or heartbeats there.
+    private var deliveries: [[Int]: TimeSpan] = [:]
     private var nextLook: TimeSpan = .zero
 
     init(_ facts: Facts) { self.facts = facts }
 
     func see(_ observation: Observation, _ world: World) -> String? {
+        if case .replied(let host, let call, let reply) = observation,
+            case .exchange(.changes(let changes)) = call.request, case .exchanged = reply.outcome,
+            !changes.records.isEmpty || !changes.renewals.isEmpty,
+            let peer = world.host(at: call.address)
+        {
+            deliveries[[host.index, peer.zone]] = world.now
+        }
         guard case .stepped(let host) = observation else { return nil }
         for change in facts.changes where change.from == .up {
             let provider = change.provider
+            if isStalled(from: host, to: provider.zone, world) { continue }
             let time = Self.reconnection + world.recovery(of: provider) + provider.profile.detection
             if let age = age(from: host, to: provider, world), age > time {
                 return text(host, "drops", provider, age)
@@ -40,6 +53,14 @@ final class OneLinkChecker: Checker {
             }
         }
         return nil
+    }
+
+    /// A node that leaves the link idle has no excuse.
+    private func isStalled(from host: Host, to zone: Int, _ world: World) -> Bool {
+        let since = world.now - Self.stall
+        return world.slowLinks?.isThin == true && zone != host.zone
+            && deliveries[[host.index, zone], default: .zero] < since
+            && world.freeTime(since: since) < Self.stall / 3
     }
 
     /// For how long the instance has been healthy, with a path from the host.

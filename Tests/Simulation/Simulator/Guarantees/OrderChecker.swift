@@ -54,7 +54,7 @@ final class OrderChecker: Checker {
                 for kind in Orders.Kind.allCases { tenants[index].shown[kind]?.remove(host.index) }
             }
         case .stepped(let host): return dropped(at: host, world)
-        case .mustHaveConverged: return judge(world)
+        case .mustHaveConverged: return judge(world) ?? overriddenSuccessor(world)
         default: break
         }
         return nil
@@ -102,11 +102,21 @@ final class OrderChecker: Checker {
         return nil
     }
 
+    private func overriddenSuccessor(_ world: World) -> String? {
+        let host = world.hosts.first {
+            let held = world.instance(Successor.key, on: $0)
+            return held?.declared.lifetime == .permanent && held?.status != .up
+        }
+        return host.map { "\($0.name) keeps a successor out by the override of its predecessor" }
+    }
+
     /// A silent check goes for a service that has registered during the silence, and for no other.
-    private func judge(leftCheck isHeld: Bool, _ tenant: Expectation) -> String? {
+    /// The time-out seems later by the time that the record of the check has spent on a link.
+    private func judge(leftCheck isHeld: Bool, _ tenant: Expectation, _ world: World) -> String? {
         guard let left = tenant.checkLeft else { return nil }
         let delay = tenant.lastRegister.subtractingSaturated(left + Tenant.leftCheckTTL)
-        if isHeld { return tenant.isRegistered && delay > Self.clockMargin ? "keeps" : nil }
+        let margin = Self.clockMargin + world.longestTransit
+        if isHeld { return tenant.isRegistered && delay > margin ? "keeps" : nil }
         return delay < -Self.clockMargin ? "has lost" : nil
     }
 
@@ -119,7 +129,7 @@ final class OrderChecker: Checker {
                     return "\(host.name) \(held == nil ? "lacks" : "lists") \(Names.text(key))"
                 }
                 let check = world.instance(Tenant(index, world.options).leftCheckKey, on: host)
-                if let verdict = judge(leftCheck: check != nil, tenant) {
+                if let verdict = judge(leftCheck: check != nil, tenant, world) {
                     return "\(host.name) \(verdict) the check of the machine of \(Names.text(key))"
                 }
                 guard let held else { continue }

@@ -9,6 +9,9 @@ final class TrafficChecker: Checker {
     /// By subject: the last order about it, and whether no crash can have lost that.
     private var last: [OperatorRule.Subject: (order: OperatorRule, isSafe: Bool)] = [:]
 
+    /// By subject: the updates at other nodes that were under way when the last order was given.
+    private var rivals: [OperatorRule.Subject: [[UInt8]]] = [:]
+
     /// By reason: the host that was given the rule. That host takes the next step.
     private var origins: [[UInt8]: Int] = [:]
     private var arriving: [UInt8]?
@@ -25,7 +28,9 @@ final class TrafficChecker: Checker {
                 request.subject.kind == .schedule && $0.app == request.subject.app
                     && !$0.kind.isShaping
             }
-            for subject in ended + [request.subject] { last[subject] = (request.rule, false) }
+            for subject in ended + [request.subject] {
+                (last[subject], rivals[subject]) = ((request.rule, false), nil)
+            }
             arriving = request.rule.reason
             if request.change != .replacement { updates.insert(request.rule.reason) }
         case .willStep(let host): if let reason = arriving.take() { origins[reason] = host.index }
@@ -36,7 +41,7 @@ final class TrafficChecker: Checker {
             if updates.contains(rule.reason), let other = last[subject]?.order.reason,
                 origins[other] != origins[rule.reason]
             {
-                last[subject] = (rule, false)
+                rivals[subject, default: []].append(rule.reason)
                 break
             }
             for (subject, given) in last where given.order.reason == rule.reason {
@@ -106,6 +111,7 @@ final class TrafficChecker: Checker {
         let lost = last.filter { subject, given in
             let reason = held.first { $0.subject == subject }?.rule.reason
             if !given.isSafe || reason == given.order.reason { return false }
+            if let reason, rivals[subject]?.contains(reason) == true { return false }
             return reason != nil || given.order.length >= TimeSpan.day
         }
         return lost.keys.map(\.name).min().map { "the last order is not in force: \($0)" }

@@ -95,11 +95,14 @@ struct Tenant {
 }
 
 extension World {
+    func takesOrders(_ host: Host) -> Bool {
+        host.own != nil && host.isListening && !host.isPaused && !host.isStopping && hasChecks
+            && options.goNodes.isEmpty && !options.faults.contains(.releases)
+    }
+
     /// Does what a protocol would: looks the name up, and sends the write that follows.
     func carryOut(_ action: Tenant.Action, of tenant: Tenant, at host: Host) {
-        guard let own = host.own, host.isListening, !host.isPaused, !host.isStopping,
-            hasChecks, options.goNodes.isEmpty, !options.faults.contains(.releases)
-        else { return }
+        guard let own = host.own, takesOrders(host) else { return }
         let (query, key) = (tenant.query(for: action), tenant.key)
         let lookup: Lookup =
             switch action {

@@ -26,6 +26,14 @@ extension World {
         guard let index = Int(run.check.host.split(separator: ".")[3]) else {
             return fail("world", "\(host.name) checks what is no provider")
         }
+        var random = SplitMix64(seed: run.id, stream: UInt64(now.nanoseconds))
+        if phase == .faults, random.chance(30) {
+            let input = Input.checked(run.id, .interrupted)
+            trace.add(now, host.name, "checks", "p\(index): interrupted")
+            return queue.push(
+                .input(host: host.index, incarnation: host.incarnation, input),
+                at: now + TimeSpan.millisecond)
+        }
         let provider = providers[index]
         let isUp = provider.state == .alive
         let result: CheckRun.Result =

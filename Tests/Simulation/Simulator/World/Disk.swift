@@ -3,12 +3,22 @@ import DiscoveryCore
 /// What a machine's disk holds of its node. It outlives the process.
 struct Disk {
     private var time: WallTime?
-    private var rows: [InstanceKey: Transaction.Row] = [:]
+    private var label: Transaction.Label?
+    private(set) var rows: [InstanceKey: Transaction.Row] = [:]
+    /// Whether the next transaction finds the store deleted.
+    var isDoomed = false
 
-    mutating func write(_ transaction: Transaction) {
-        time = transaction.time
+    /// Returns false if the store is empty instead.
+    @discardableResult
+    mutating func write(_ transaction: Transaction) -> Bool {
+        if isDoomed {
+            self = Disk()
+            return false
+        }
+        (time, label) = (transaction.time, transaction.label)
         if transaction.startsOver { rows = [:] }
         for row in transaction.rows { rows[row.key] = row.record == nil ? nil : row }
+        return true
     }
 
     /// What the next start reads; nil if nothing was written.
@@ -18,7 +28,9 @@ struct Disk {
             let sorted = rows.values.sorted {
                 $0.key.packed.lexicographicallyPrecedes($1.key.packed)
             }
-            return Transaction(time: time, rows: sorted)
+            var stored = Transaction(time: time, rows: sorted)
+            stored.label = label
+            return stored
         }
     }
 }

@@ -73,6 +73,12 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case correctedClock = "corrected-clock"
     /// The slow links carry only some hundred bytes a second for a while, and are overloaded.
     case thinLinks = "thin-links"
+    /// The stores have a `Past`: full tables of tombstones, and one store that must stay out.
+    case oldStores = "old-stores"
+    /// The store of a running node is deleted.
+    case lostStores = "lost-stores"
+    /// An instance dies with an override of its own, and has a `Successor`.
+    case successors
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -87,7 +93,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     static let drawnTogether = allCases.filter {
         ![.startupProtection, .schedules, .releases, .orders, .traffic, .outages].contains($0)
             && ![.slowLinks, .brokenNode, .correctedClock, .thinLinks].contains($0)
-            && !asked.contains($0) && !ofHealth.contains($0)
+            && ![.oldStores, .lostStores, .successors].contains($0) && !asked.contains($0)
+            && !ofHealth.contains($0)
     }
 
     /// Faults under which a link neither works nor fails, or nodes take long to catch up.
@@ -119,6 +126,7 @@ enum Fault {
     case crash(Int)
     case stop(Int)
     case start(Int)
+    case loseStore(Int)
     case pause(Int, isPaused: Bool)
     /// The host accepts connections and requests, and never answers.
     case halfOpen(Int, isHalfOpen: Bool)
@@ -133,6 +141,7 @@ enum Fault {
     case steer(Int, TrafficRequest)
     /// The machine of a `Tenant`, or its operator, asks this host.
     case tenant(Int, Tenant.Action, host: Int)
+    case successor(Successor.Action, host: Int)
     /// All providers lose their connections.
     case restartProxy
     /// A provider does something now; for scripts.
@@ -154,7 +163,8 @@ struct FaultPlan {
         faults = options.script
         for (index, kind) in FaultKind.allCases.enumerated() where options.faults.contains(kind) {
             var random = SplitMix64(seed: options.seed, stream: 100 + UInt64(index))
-            let isSingle = [.outages, .brokenNode, .correctedClock, .thinLinks].contains(kind)
+            let isSingle = [.outages, .brokenNode, .correctedClock, .thinLinks, .successors]
+                .contains(kind)
             for _ in 0..<(isSingle ? 1 : options.faultsEach) { draw(kind, &random) }
         }
     }
@@ -210,6 +220,7 @@ struct FaultPlan {
             add(end / 15, .stepWall(host, by: step))
             add(end * 2 / 5, .stepWall(host, by: -step))
         case .thinLinks: add(end / 4, .thinLinks)
+        case .lostStores: add(from, .loseStore(host))
         case .brokenNode:
             for (time, fault) in Self.drawDefect(of: host, until: end, &random) { add(time, fault) }
         case .blackouts:
@@ -247,6 +258,11 @@ struct FaultPlan {
             }
             if isEnded { add(last, .drain(other, provider: provider, length: nil)) }
         case .orders: drawOrders(&random)
+        case .successors:
+            add(from, .successor(.overrideAndDie, host: host))
+            for host in hosts.indices {
+                add(random.time(from...until), .successor(.register, host: host))
+            }
         case .traffic:
             for (time, fault) in drawTrafficRules(options, &random) { add(time, fault) }
         case .outages: for (time, fault) in drawOutage(options, hosts, &random) { add(time, fault) }
@@ -264,7 +280,7 @@ struct FaultPlan {
             }
         case .goNodes, .loss, .duplication, .delays, .skew, .drift, .lateStarts, .clientLoss,
             .garbage, .fewSeeds, .tightLimits, .startupProtection, .balancer, .stores, .releases,
-            .checks, .slowLinks:
+            .checks, .slowLinks, .oldStores:
             break
         }
     }

@@ -32,6 +32,8 @@ final class Host {
     /// The revisions of the scheduler files on its disk, by application.
     var schedules: [Int: Int] = [:]
     var disk = Disk()
+    /// Whether the last transaction has found the store deleted.
+    var isStoreEmptied = false
     /// What arrived while the process was paused.
     var inbox: [Event] = []
     /// When the node's next tick is due, if it is in the event queue.

@@ -92,6 +92,7 @@ package struct Options: Sendable {
         drawHealth()
         var orders = SplitMix64(seed: seed, stream: 11)
         if faults.contains(.checks), orders.chance(600) { faults.insert(.orders) }
+        if faults.contains(.orders), orders.chance(300) { faults.insert(.successors) }
         // Mostly where the checkers know already that an instance may be out against its client.
         var traffic = SplitMix64(seed: seed, stream: 12)
         let chance = faults.isDisjoint(with: [.checks, .drains]) ? 80 : 300
@@ -106,7 +107,18 @@ package struct Options: Sendable {
         {
             addThinLinks(&thin)
         }
+        var disks = SplitMix64(seed: seed, stream: 20)
+        if faults.contains(.stores), goNodes.isEmpty, faults.isDisjoint(with: Self.hidingStores) {
+            for kind in [.oldStores, .lostStores] as [FaultKind] where disks.chance(250) {
+                faults.insert(kind)
+            }
+        }
     }
+
+    /// Beside these, a node may rightly fail to hear its peers' memory, or to refill its store.
+    private static let hidingStores: Set<FaultKind> = [
+        .releases, .garbage, .tightLimits, .brokenNode, .goNodes,
+    ]
 
     /// A backlog needs many busy providers, and a horizon needs time for leases to end. Half of
     /// these worlds have no other fault of links or nodes, so that the backlog alone is judged.
@@ -230,6 +242,8 @@ package struct Options: Sendable {
         case .brokenNode: addBrokenNode()
         case .correctedClock: addCorrectedClock()
         case .slowLinks: faults.remove(.goNodes)
+        case .oldStores, .lostStores:
+            faults = faults.subtracting(Self.hidingStores).union([.stores])
         case .thinLinks:
             if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
             addThinLinks(&random)

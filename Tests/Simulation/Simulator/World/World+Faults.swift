@@ -34,6 +34,9 @@ extension World {
         case .crash(let host): end(hosts[host])
         case .stop(let host): if !hosts[host].isPaused { stop(hosts[host]) }
         case .start(let host): start(hosts[host])
+        case .loseStore(let host):
+            trace.add(now, hosts[host].name, "store", "is deleted")
+            hosts[host].disk.isDoomed = true
         case .pause(let host, let isPaused): pause(hosts[host], isPaused: isPaused)
         case .halfOpen(let host, let isHalfOpen):
             trace.add(now, hosts[host].name, isHalfOpen ? "half-open" : "whole", "")
@@ -54,6 +57,7 @@ extension World {
         case .steer(let host, let request): steer(request, askedBy: hosts[host])
         case .tenant(let index, let action, let host):
             carryOut(action, of: Tenant(index, options), at: hosts[host])
+        case .successor(let action, let host): carryOut(action, at: hosts[host])
         case .restartProxy: for index in providers.indices { hangUp(index) }
         case .act(let provider, let action): act(provider, action)
         }

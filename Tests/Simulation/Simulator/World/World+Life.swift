@@ -71,6 +71,9 @@ extension World {
         settings.isHealthAware = host.release != .earlier
         settings.cluster.configured = seeds
         settings.cluster.buckets = World.bucketCount
+        if options.faults.contains(.oldStores) {
+            (settings.clusterName, settings.tombstonesMax) = (Past.clusterName, Past.tombstonesMax)
+        }
         // Small budgets spread the reviews of a small world over many steps.
         if options.seed.isMultiple(of: 3) { settings.reviewsPerStepMax = 1 }
         if options.faults.contains(.thinLinks) {
@@ -147,6 +150,8 @@ extension World {
         guard host.isRunning, !host.isStopping else { return }
         trace.add(now, host.name, "stops", "")
         host.isStopping = true
+        // A real node writes a deleted store again before it ends.
+        host.disk.isDoomed = false
         switch host.process {
         case .none: break
         case .go(let node):

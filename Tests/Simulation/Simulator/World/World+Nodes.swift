@@ -74,7 +74,7 @@ extension World {
                 .listened(host: host.index, incarnation: host.incarnation),
                 at: now + TimeSpan.millisecond)
         case .save(let transaction):
-            host.disk.write(transaction)
+            host.isStoreEmptied = !host.disk.write(transaction)
             let done = host.defect == .hungDisk ? options.seconds * TimeSpan.second : now
             queue.push(.saved(host: host.index, incarnation: host.incarnation), at: max(done, now))
         case .note(let note): noted(note, host)
@@ -121,7 +121,7 @@ extension World {
             return host.inbox.append(.saved(host: host.index, incarnation: incarnation))
         }
         var batch = Batch()
-        batch.inputs.append(.saved(isEmpty: false))
+        batch.inputs.append(.saved(isEmpty: host.isStoreEmptied))
         step(host, batch)
     }
 

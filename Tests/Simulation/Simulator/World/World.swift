@@ -211,7 +211,12 @@ package final class World {
         for host in hosts {
             let isLate = options.faults.contains(.lateStarts) && random.chance(500)
             let latest = isLate ? options.seconds * TimeSpan.second : TimeSpan.second
-            queue.push(.fault(.start(host.index)), at: random.time(.zero...latest))
+            var start = random.time(.zero...latest)
+            if options.faults.contains(.oldStores) {
+                host.disk = Past.disk(of: host, among: hosts.count, seed: options.seed)
+                if Past.holdsGhost(host, among: hosts.count), !isLate { start = 8 * start }
+            }
+            queue.push(.fault(.start(host.index)), at: start)
         }
     }
 }

@@ -1,0 +1,62 @@
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// A node's response to a request of the native API.
+struct Answer {
+    let node: Endpoint
+    let code: Int
+    let message: String
+    /// The whole body, for `--json`, which keeps what a later release has added.
+    let tree: JSONTree
+
+    init(_ outcome: CallOutcome, to route: Route, of node: Endpoint) throws(CommandFailure) {
+        let body: [UInt8]
+        switch outcome {
+        case .failure(let failure): throw .unreachable("\(failure)")
+        case .success(let reply) where reply.status == 200: body = reply.body
+        // The request has reached no registry, or one that lacks the route.
+        case .success(let reply) where (400..<500).contains(reply.status):
+            var text = String(decoding: reply.body.prefix(200), as: UTF8.self)
+            if !node.path.isEmpty { text += "; is \(node.path) before /discovery right?" }
+            if reply.status == 404, let release = route.release {
+                text = "\(route.name) needs a node of release \(release) or later (\(text))"
+            }
+            throw .refused(code: reply.status, message: text)
+        case .success(let reply): throw .unreachable("answered with HTTP status \(reply.status)")
+        }
+        do throws(Rejection) {
+            tree = try JSONTree.read(body.span, "the answer")
+        } catch {
+            throw .unreachable(error.message)
+        }
+        guard let code = tree["code"].integerIfAny else {
+            throw .unreachable("the answer is not from a registry; check the address")
+        }
+        (self.node, self.code, message) = (node, Int(code), tree["message"].text)
+    }
+
+    var rawData: JSONTree { tree["data"] }
+
+    /// Throws unless the code is 0. `nothing`: the message for -404.
+    @discardableResult
+    func checked(_ nothing: String = "") throws(CommandFailure) -> Answer {
+        if code == 0 { return self }
+        // Messages name the parameter of the API.
+        let message = message.replacing("force=true", with: "--force")
+        throw code == -404 ? .nothing(nothing) : .refused(code: code, message: message)
+    }
+
+    func data<Body: JSONCodable>(_ type: Body.Type = Body.self) throws(CommandFailure) -> Body {
+        try decode(try checked().rawData)
+    }
+
+    /// A body that cannot be read proves nothing, like one that has not come.
+    func decode<Body: JSONCodable>(_ part: JSONTree) throws(CommandFailure) -> Body {
+        do throws(Rejection) {
+            return try Body(json: part)
+        } catch {
+            throw .unreachable("\(node): the response cannot be read: \(error.message)")
+        }
+    }
+}

@@ -1,0 +1,167 @@
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+internal import Synchronization
+
+typealias Fields = [(String, String)]
+
+/// Sends the requests of a command to the nodes of a registry, one after the other until one
+/// responds. The caller waits.
+final class RegistryConnection: Sendable {
+    let nodes: [Endpoint]
+    let deadline: Deadline
+    private let transport: Transport
+    private let isConsumer: Bool
+    private let failover: Mutex<Failover<Endpoint>>
+    private let avoided = Mutex<[Endpoint]>([])
+    /// Enough for a response about some three million instances.
+    private static let replyBytesMax = 1 << 30
+    /// Beyond `Route.seconds`, so that `forward` can ask a second node.
+    private static let graceSeconds = 5
+    /// The HTTP statuses that blame the size of a request, whatever the state of other nodes.
+    private static let tooLarge = [413, 414, 431]
+
+    /// `isConsumer`: whether the nodes are to list this program among the consumers of the apps
+    /// that it polls.
+    init(
+        _ nodes: [Endpoint], until deadline: Deadline = .none, isConsumer: Bool = false,
+        over transport: Transport? = nil
+    ) throws(CommandFailure) {
+        (self.nodes, self.deadline, self.isConsumer) = (nodes, deadline, isConsumer)
+        self.transport = if let transport { transport } else { try Transport(for: nodes) }
+        failover = Mutex(Failover(nodes))
+    }
+
+    /// One node without failover, which costs no further event loop.
+    func at(_ node: Endpoint) throws(CommandFailure) -> RegistryConnection {
+        try RegistryConnection([node], until: deadline, over: transport)
+    }
+
+    /// Asks this one of `nodes` first from now on.
+    func prefer(_ node: Endpoint) {
+        failover.withLock { $0.order = [node] + $0.order.filter { $0 != node } }
+    }
+
+    /// An avoided node is asked only if all nodes are avoided.
+    func setAvoided(_ isAvoided: Bool, _ node: Endpoint) {
+        avoided.withLock { $0 = $0.filter { $0 != node } + (isAvoided ? [node] : []) }
+        if isAvoided { failover.withLock { $0.moveOn(from: node) } }
+    }
+
+    private var candidates: [Endpoint] {
+        let (order, avoided) = (failover.withLock { $0.order }, avoided.withLock { $0 })
+        let others = order.filter { !avoided.contains($0) }
+        return others.isEmpty ? order : others
+    }
+
+    /// Throws if no node responds, but never because of the code in a response. `seconds`: for each
+    /// node, instead of the route's time. `hold`: milliseconds after which a poll is to end.
+    func ask(_ route: Route, _ fields: Fields = [], seconds: Int? = nil, hold: Int? = nil)
+        throws(CommandFailure) -> Answer
+    {
+        try ask(route, seconds: seconds, hold: hold) { _ in fields }
+    }
+
+    /// With fields for each node, because timestamps are valid at one node only.
+    /// `hasFallback`: a node that lacks the route ends the search, and stays in use.
+    func ask(
+        _ route: Route, seconds: Int? = nil, hold: Int?, hasFallback: Bool = false,
+        fields: (Endpoint) -> Fields
+    )
+        throws(CommandFailure) -> Answer
+    {
+        var (failures, refusedByHTTP) = ([String](), [CommandFailure]())
+        var refusal: Answer?
+        let (asked, seconds) = (candidates, seconds ?? route.seconds + Self.graceSeconds)
+        for (index, node) in asked.enumerated() {
+            do throws(CommandFailure) {
+                let time = try deadline.share(
+                    of: seconds, among: asked.count - index, hold: hold ?? 0)
+                let outcome = call(route, fields(node), at: node, milliseconds: time, hold: hold)
+                let answer = try Answer(outcome, to: route, of: node)
+                if Failover<Endpoint>.isFinal(code: answer.code) { return answer }
+                refusal = answer
+            } catch {
+                if case .refused(let status, _) = error {
+                    if Self.tooLarge.contains(status) || hasFallback && status == 404 {
+                        throw error
+                    }
+                    // A proxy without a node behind it may refuse too, so the next node is asked.
+                    refusedByHTTP.append(error)
+                }
+                failures.append("\(node): \(error)")
+            }
+            failover.withLock { $0.moveOn(from: node) }
+        }
+        if let refusal { return refusal }
+        if let first = refusedByHTTP.first, refusedByHTTP.count == asked.count { throw first }
+        throw .unreachable(failures.joined(separator: "\n"))
+    }
+
+    /// Nil if the node that responds lacks the route.
+    func askIfServed(_ route: Route, _ fields: Fields = [], seconds: Int? = nil)
+        throws(CommandFailure) -> Answer?
+    {
+        do throws(CommandFailure) {
+            return try ask(route, seconds: seconds, hold: nil, hasFallback: true) { _ in fields }
+        } catch .refused(404, _) {
+            return nil
+        }
+    }
+
+    /// The listed instances of the apps in `fields`, whatever their status.
+    func listing(_ fields: Fields) throws(CommandFailure) -> API.Listing {
+        let answer = try ask(.fetchs, fields + [("status", "3"), ("format", "liveness")])
+        return answer.code == -404 ? API.Listing() : try answer.decode(try answer.checked().tree)
+    }
+
+    private func call(
+        _ route: Route, _ fields: Fields, at node: Endpoint, milliseconds: Int, hold: Int?
+    ) -> CallOutcome {
+        let form = FormText.join(fields)
+        let query = route.isPost || form.isEmpty ? "" : "?\(form)"
+        return transport.call(
+            route.isPost ? .post : .get, route.path + query, at: node, milliseconds: milliseconds,
+            bytesMax: Self.replyBytesMax
+        ) { call in
+            if route.isPost {
+                call.headers.append(("Content-Type", "application/x-www-form-urlencoded"))
+                call.body = Array(form.utf8)
+            }
+            if !isConsumer || route != .polls {
+                call.headers.append(("User-Agent", CommandAgent.name))
+            }
+            if let hold { call.headers.append(("x1-bmspy-timeout", "\(hold)")) }
+        }
+    }
+
+    /// A page of text at the admin port of a node.
+    func page(
+        _ path: String, at address: Endpoint, method: Method = .get
+    ) throws(CommandFailure) -> String {
+        let body = try download(path, at: address, method: method, seconds: 3, bytesMax: 1 << 26)
+        return String(decoding: body, as: UTF8.self)
+    }
+
+    /// The body of a response at the admin port of a node.
+    func download(
+        _ path: String, at address: Endpoint, method: Method = .get, seconds: Int, bytesMax: Int
+    ) throws(CommandFailure) -> [UInt8] {
+        let time = try deadline.share(of: seconds)
+        switch transport.call(method, path, at: address, milliseconds: time, bytesMax: bytesMax) {
+        case .failure(let failure): throw .unreachable("\(address): \(failure)")
+        case .success(let reply) where reply.status == 200: return reply.body
+        case .success(let reply) where reply.status == 503:
+            throw .unreachable(
+                "\(address): \(String(decoding: reply.body.prefix(200), as: UTF8.self))")
+        case .success(let reply) where reply.status == 401:
+            throw .refused(code: 401, message: "\(address) needs an operator's DISCOVERY_TOKEN")
+        case .success(let reply) where reply.status == 422:
+            throw .broken(String(decoding: reply.body, as: UTF8.self))
+        case .success(let reply):
+            throw .unreachable(
+                "\(address): answered with HTTP status \(reply.status); "
+                    + "give the admin port of a node that serves \(path)")
+        }
+    }
+}

@@ -1,0 +1,60 @@
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+internal import Dispatch
+internal import Synchronization
+
+/// Makes the HTTP calls of a command, with its token and certificates. The caller waits.
+final class Transport: Sendable {
+    private let credentials: Credentials
+    private let group: LoopGroup
+
+    /// `nodes`: the addresses that may be called.
+    init(for nodes: [Endpoint]) throws(CommandFailure) {
+        credentials = try Credentials(for: nodes)
+        do throws(LoopError) {
+            group = try LoopGroup.start(
+                LoopGroup.makeHandles(count: 1), LoopConfiguration(listeners: [])
+            ) { _ in nil }
+        } catch {
+            throw .broken("\(error)")
+        }
+    }
+
+    deinit {
+        group.stop()
+        group.join()
+    }
+
+    /// `adjust` adds headers and a body.
+    func call(
+        _ method: Method, _ target: String, at node: Endpoint, milliseconds: Int, bytesMax: Int,
+        adjust: (inout OutgoingCall) -> Void = { _ in }
+    ) -> CallOutcome {
+        let present = credentials.present
+        var call = OutgoingCall(
+            method, node.path + target, at: CallAddress(node, present.authorities),
+            timeoutMilliseconds: milliseconds, replyBytesMax: bytesMax)
+        if !present.token.isEmpty { call.headers = [("Discovery-Token", present.token)] }
+        adjust(&call)
+        let outcome = Mutex(CallOutcome.failure(.stopped))
+        let done = DispatchSemaphore(value: 0)
+        group.handles[0].perform { [call] loop in
+            loop.call(call) { result in
+                outcome.withLock { $0 = result }
+                done.signal()
+            }
+        }
+        done.wait()
+        return outcome.withLock { $0 }
+    }
+}
+
+extension CallAddress {
+    /// The authorities are used only if the endpoint asks for TLS.
+    init(_ endpoint: Endpoint, _ authorities: TrustedAuthorities?) {
+        self.init(
+            host: endpoint.host, port: endpoint.port,
+            authorities: endpoint.isSecure ? authorities : nil)
+    }
+}

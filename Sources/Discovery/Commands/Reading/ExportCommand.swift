@@ -1,0 +1,43 @@
+internal import DiscoveryCommandLine
+internal import DiscoveryWire
+
+/// `discovery export`: all instances as lines of JSON.
+struct ExportCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "export",
+        abstract: "Print all instances, one JSON object per line.",
+        discussion: """
+            Use this command to copy instances to another registry with discovery import. For a \
+            backup, use discovery backup. The output has the instances of all apps and envs, \
+            also waiting and unlisted ones, but not the nodes of the registry (infra.discovery). \
+            Drains, evacuations and health are left out: each instance has the status that its \
+            program gave it. One export can have about three million instances.
+
+            EXAMPLE
+              $ discovery export --server 10.0.0.1:7171 > registry.ndjson
+
+            \(CommandFailure.exitCodes)
+            """)
+
+    @Option(help: ArgumentHelp("Only instances of this env. Default: all.", valueName: "name"))
+    var env: String?
+
+    @OptionGroup var nodes: NodeOptions
+
+    @OptionGroup var format: OutputOptions
+
+    func carryOut() throws(CommandFailure) {
+        let registry = try nodes.connect(seconds: HeldInstances.seconds)
+        // Nodes before 1.3 ignore the format, so their drains and marks are taken out here.
+        var drained: [[String]: Int] = [:]
+        if let answer = try registry.askIfServed(.drains), answer.code == 0 {
+            for drain in try answer.data([API.Drain].self) where drain.status > 0 {
+                drained[drain.key.names] = drain.status
+            }
+        }
+        for held in try HeldInstances.all(format: "registered", at: registry)
+        where held.key.env == env ?? held.key.env {
+            try format.show(held.unmarked(status: drained[held.key.names]).tree.sorted)
+        }
+    }
+}

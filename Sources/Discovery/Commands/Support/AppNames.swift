@@ -1,0 +1,65 @@
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+extension API.AppName {
+    /// The app that a person means. Commands print apps as `ENV/APP`, so that form counts too,
+    /// unless the nodes know an app of that very name. `env`: the value of `--env`.
+    init(_ given: String, env: String?, at registry: RegistryConnection) throws(CommandFailure) {
+        let parts = given.split(separator: "/", maxSplits: 1).map(String.init)
+        guard parts.count == 2, env ?? parts[0] == parts[0] else {
+            self.init(env: try EnvOptions.value(env, at: registry), appid: given)
+            return
+        }
+        let split = Self(env: parts[0], appid: parts[1])
+        let usual = try EnvOptions.valueIfAny(env, at: registry)
+        let literal = Self(env: usual ?? split.env, appid: given)
+        var isSplit = try !literal.isListed(at: registry)
+        // A repeated deregistration must not go on to another app.
+        if isSplit, let story = try registry.askIfServed(.why, literal.fields), story.code != -403 {
+            isSplit = try story.data(API.Story.self).events.allSatisfy { $0.appid != given }
+        }
+        if isSplit, literal.env != split.env { isSplit = try split.isListed(at: registry) }
+        self = isSplit ? split : literal
+    }
+
+    /// The same for several apps, which one request has to cover.
+    static func all(_ given: [String], env: String?, at registry: RegistryConnection)
+        throws(CommandFailure) -> (env: String, appIDs: [String])
+    {
+        let isPlain = !given.contains { $0.contains("/") }
+        if isPlain { return (try EnvOptions.value(env, at: registry), given) }
+        let apps = try given.map { name throws(CommandFailure) in
+            try Self(name, env: env, at: registry)
+        }
+        guard Set(apps.map(\.env)).count == 1 else { throw .broken("give the apps of one env") }
+        return (apps[0].env, apps.map(\.appid))
+    }
+
+    private func isListed(at registry: RegistryConnection) throws(CommandFailure) -> Bool {
+        try registry.ask(.fetch, fields + [("status", "3")]).code == 0
+    }
+
+    /// Eureka shows the names of apps in capitals, and the registry has them in lower case. Errors
+    /// are left to the command's own request.
+    func warnOfCase(at registry: RegistryConnection) {
+        let lower = Self(env: env, appid: appid.lowercased())
+        do {
+            guard lower != self, try !isListed(at: registry), try lower.isListed(at: registry)
+            else { return }
+            CommandOutput.note("there is no app \(appid); did you mean \(lower.appid)?")
+        } catch {}
+    }
+
+    /// Says what may have been meant by an app that has no instance.
+    func suggestOthers(at registry: RegistryConnection) {
+        warnOfCase(at: registry)
+        do {
+            let answer = try registry.ask(.search, fields + [("all_envs", "true")])
+            let apps = try answer.data(JSONMap<API.App>.self).values
+            let envs = Set(apps.flatMap(\.instances).map(\.key.env)).sorted().prefix(10)
+            if envs.isEmpty || envs.contains(env) { return }
+            CommandOutput.note(
+                "\(appid) is in another env: --env \(envs.joined(separator: " or "))")
+        } catch {}
+    }
+}

@@ -1,0 +1,19 @@
+/// Durations as Go's `time.ParseDuration` reads them, unless they are negative.
+package enum GoDuration {
+    private static let units: [Substring: Double] = [
+        "ns": 1, "us": 1e3, "µs": 1e3, "\u{3BC}s": 1e3, "ms": 1e6, "s": 1e9, "m": 6e10, "h": 36e11,
+    ]
+
+    /// Nil for any other text. Too long a duration is `Int64.max`.
+    package static func nanoseconds(_ text: String) -> Int64? {
+        var (rest, sum) = (text.dropFirst(text.hasPrefix("+") ? 1 : 0), 0.0)
+        if rest == "0" { return 0 }
+        repeat {
+            let number = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
+            let unit = rest[number.endIndex...].prefix { !$0.isNumber && $0 != "." }
+            guard let count = Double(number), let scale = units[unit] else { return nil }
+            (sum, rest) = (sum + count * scale, rest[unit.endIndex...])
+        } while !rest.isEmpty
+        return sum < 1e18 ? Int64(sum) : .max
+    }
+}

@@ -1,0 +1,258 @@
+package import DiscoveryCore
+
+extension API {
+    /// The name of an instance, as members of another object.
+    package struct Key: JSONRecord {
+        package var zone = ""
+        package var env = ""
+        package var appid = ""
+        package var hostname = ""
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("zone", &zone)
+            member("env", &env)
+            member("appid", &appid)
+            member("hostname", &hostname)
+        }
+
+        package var names: [String] { [env, appid, zone, hostname] }
+
+        package var fields: [(String, String)] {
+            Array(zip(["env", "appid", "zone", "hostname"], names))
+        }
+    }
+
+    /// `InstanceWriter` writes this form without a copy.
+    package struct Instance: JSONRecord {
+        package var region = ""
+        package var key = Key()
+        package var addrs: [String] = []
+        package var version = ""
+        package var metadata = JSONMap<String>.blank
+        package var status = 0
+        package var registered: WallTime?
+        package var upSince: WallTime?
+        package var renewed: WallTime?
+        package var dirty: Int64?
+        package var latest: Int64?
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("region", &region, .optional)
+            key.map(&member)
+            member("addrs", &addrs, .optional)
+            member("version", &version, .optional)
+            member("metadata", &metadata, .optional)
+            member("status", &status)
+            member("reg_timestamp", &registered, .sparse)
+            member("up_timestamp", &upSince, .sparse)
+            member("renew_timestamp", &renewed, .sparse)
+            member("dirty_timestamp", &dirty, .sparse)
+            member("latest_timestamp", &latest, .sparse)
+        }
+
+        package var isUp: Bool { status == InstanceStatus.up.rawValue }
+
+        /// The parameters of `register`.
+        package var fields: [(String, String)] {
+            let own = [("region", region), ("version", version), ("status", "\(status)")]
+            return key.fields + own + [("metadata", metadata.tree.json)]
+                + addrs.map { ("addrs", $0) }
+        }
+
+        /// Nil if the parts are too large for any node.
+        package var content: InstanceContent? {
+            InstanceContent(
+                region: Array(region.utf8), version: Array(version.utf8),
+                addrs: addrs.map { Array($0.utf8) },
+                metadata: metadata.entries.map {
+                    .init(key: Array($0.name.utf8), value: Array($0.value.utf8))
+                })
+        }
+    }
+
+    /// The data of `fetch` and `poll`.
+    package struct App: JSONRecord {
+        package var zones = JSONMap<[Instance]>.blank
+        /// In one of two shapes; see `JSONTree.schedule`.
+        package var scheduler = JSONTree.null
+        package var latest: Int64 = 0
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            // A node that is set up for brpc has a plain list under the usual name.
+            member(member.has("zone_instances") ? "zone_instances" : "instances", &zones)
+            member("scheduler", &scheduler, .sparse)
+            member("latest_timestamp", &latest, .sparse)
+        }
+
+        package var instances: [Instance] { zones.values.flatMap(\.self) }
+    }
+
+    /// Why an instance is not serving. `ViewWriter` writes this form.
+    package struct Standing: JSONRecord {
+        package var appid = ""
+        package var zone = ""
+        package var hostname = ""
+        package var liveness = Liveness.healthy.name
+        package var state = InstanceState.serving.name
+        /// All that keeps the instance out of traffic; nil if the node does not say.
+        package var causes: [String]?
+        package var isFailingOpen = false
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("appid", &appid)
+            member("zone", &zone)
+            member("hostname", &hostname)
+            member("liveness", &liveness)
+            member("state", &state)
+            member("causes", &causes, .sparse)
+            member("failing_open", &isFailingOpen, .optional)
+        }
+    }
+
+    /// The whole response to `search`, and to `fetchs` with `format=liveness`.
+    package struct Listing: JSONRecord {
+        package var apps = JSONMap<App>.blank
+        /// Nodes before release 1.3 ignore the format.
+        package var notServing: [Standing] = []
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("data", &apps)
+            member("not_serving", &notServing, .optional)
+        }
+
+        package var rows: [(instance: Instance, standing: Standing)] {
+            let known = Dictionary(notServing.map { ([$0.appid, $0.zone, $0.hostname], $0) }) { $1 }
+            return apps.values.flatMap(\.instances).map { instance in
+                var usual = Standing()
+                usual.state = (instance.isUp ? InstanceState.serving : .waiting).name
+                usual.causes = instance.isUp ? [] : nil
+                return (instance, known[Array(instance.key.names.dropFirst())] ?? usual)
+            }
+        }
+    }
+
+    /// `BalanceWriter` writes this form.
+    package struct Balance: JSONRecord {
+        package var basis = ""
+        package var targets: [Target] = []
+        package var totalWeight: Int64 = 0
+        package var latest: Int64 = 0
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("basis", &basis)
+            member("instances", &targets)
+            member("total_weight", &totalWeight)
+            member("latest_timestamp", &latest)
+        }
+    }
+
+    package struct Target: JSONRecord {
+        package var zone = ""
+        package var hostname = ""
+        package var addrs: [String] = []
+        package var version = ""
+        package var metadata = JSONMap<String>.blank
+        package var weight: Int64 = 0
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("zone", &zone)
+            member("hostname", &hostname)
+            member("addrs", &addrs)
+            member("version", &version)
+            member("metadata", &metadata)
+            member("weight", &weight)
+        }
+    }
+
+    /// The data of a dry run of `edit`.
+    package struct Edit: JSONRecord {
+        package var before = Instance()
+        package var after = Instance()
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("before", &before)
+            member("after", &after)
+        }
+    }
+
+    /// The data of `imported`.
+    package struct Imported: JSONRecord {
+        /// Hexadecimal; see `Imports.digest`.
+        package var digest = ""
+        package var instances: [ImportedInstance] = []
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("digest", &digest)
+            member("instances", &instances)
+        }
+    }
+
+    package struct ImportedInstance: JSONRecord {
+        package var status = 0
+        package var appid = ""
+        package var zone = ""
+        package var hostname = ""
+        package var addrs: [String] = []
+        package var metadata = JSONMap<String>.blank
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("status", &status)
+            member("appid", &appid)
+            member("zone", &zone)
+            member("hostname", &hostname)
+            member("addrs", &addrs)
+            member("metadata", &metadata)
+        }
+    }
+}
+
+extension API.Key {
+    init(_ key: InstanceKey) {
+        zone = String(text: key.packed[key.zone.range])
+        env = String(text: key.packed[key.env.range])
+        appid = String(text: key.packed[key.appid.range])
+        hostname = String(text: key.packed[key.hostname.range])
+    }
+}
+
+extension API.Instance {
+    /// Without timestamps.
+    init(_ instance: Instance) { self.init(instance.key, instance.shown, instance.status) }
+
+    fileprivate init(_ key: InstanceKey, _ content: InstanceContent, _ status: InstanceStatus) {
+        let parts = content.unpacked
+        self.key = API.Key(key)
+        self.status = Int(status.rawValue)
+        region = String(text: parts.region)
+        version = String(text: parts.version)
+        addrs = parts.addrs.map { String(text: $0) }
+        metadata = JSONMap(parts.metadata.map { (String(text: $0.key), String(text: $0.value)) })
+    }
+}
+
+extension API.Edit {
+    init(of key: InstanceKey, before: Examination.Declared, after: Examination.Declared) {
+        self.before = API.Instance(key, before.content, before.status)
+        self.after = API.Instance(key, after.content, after.status)
+    }
+}

@@ -1,0 +1,107 @@
+import DiscoveryCore
+
+extension API {
+    /// An item of `nodes`.
+    package struct Node: JSONRecord {
+        package var address = ""
+        /// 0: reachable.
+        package var status = 0
+        package var zone = ""
+        package var isStoreFailing = false
+        package var isRefusing = false
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("addr", &address)
+            member("status", &status)
+            member("zone", &zone)
+            member("store_failing", &isStoreFailing, .sparse)
+            member("refusing", &isRefusing, .sparse)
+        }
+    }
+
+    /// The data of `status`.
+    package struct Status: JSONRecord {
+        /// How many of `moreProblems` forbid a restart. Release 1.4 does not say.
+        package var moreBlocking: Int?
+        /// How many problems are left out.
+        package var moreProblems = 0
+        /// The responding node comes first.
+        package var nodes: [Member] = []
+        package var problems: [Problem] = []
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("more_blocking", &moreBlocking, .sparse)
+            member("more_problems", &moreProblems)
+            member("nodes", &nodes)
+            member("problems", &problems)
+        }
+    }
+
+    package struct Member: JSONRecord {
+        package var address = ""
+        package var isBilibili = false
+        package var divergent: Int?
+        package var lagMilliseconds: Int64?
+        package var name: String?
+        package var isReachable = false
+        package var version = ""
+        package var writesQueued: Int?
+        package var zone = ""
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("address", &address)
+            member("bilibili", &isBilibili)
+            member("divergent", &divergent, .sparse)
+            member("lag_milliseconds", &lagMilliseconds, .sparse)
+            member("name", &name, .optional)
+            member("reachable", &isReachable)
+            member("version", &version)
+            member("writes_queued", &writesQueued, .sparse)
+            member("zone", &zone)
+        }
+    }
+
+    package struct Problem: JSONRecord {
+        package var blocksRestart = false
+        package var kind = ""
+        package var severity = ""
+        package var subject = ""
+        package var text = ""
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("blocks_restart", &blocksRestart)
+            member("kind", &kind)
+            member("severity", &severity)
+            member("subject", &subject)
+            member("text", &text)
+        }
+    }
+}
+
+extension API.Node {
+    init(_ entry: NodeEntry) {
+        address = entry.address
+        status = entry.status
+        zone = entry.zone
+        isStoreFailing = entry.isStoreFailing
+        isRefusing = entry.isRefusing
+    }
+}
+
+extension API.Problem {
+    package init(_ problem: Problem) {
+        blocksRestart = problem.blocksRestart
+        kind = problem.kind.rawValue
+        severity = problem.severity.rawValue
+        subject = problem.subject
+        text = problem.text
+    }
+}

@@ -1,0 +1,167 @@
+"""Sends the same seeded writes to a real Consul and to a node, and compares all that they say.
+
+consul_differences.toml has each difference that remains, with its reason.
+"""
+import random
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from replies import differences, send
+from support import eventually, needs, start_backend
+from test_consul import Node, RealConsul
+
+pytestmark = needs("consul")
+
+KNOWN = tomllib.loads((Path(__file__).parent / "consul_differences.toml").read_text())["difference"]
+NAMES, IDS = ["web", "pay"], ["a", "b", "c:1"]
+LISTS = [
+    "health/service/web?", "health/service/web?passing&", "health/service/pay?tag=blue&",
+    "health/checks/web?", "catalog/service/web?", "catalog/services?", "health/state/critical?"]
+AGENT = ["agent/services", "agent/checks", "agent/service/a", "agent/health/service/id/a"]
+# Each server has its own machine, counters and words.
+FREE = re.compile(r"Index$|\.Output$|\.ContentHash$|\.Node(\.|$)|^\[\]\.(ID|Address|Tagged)")
+
+
+@pytest.fixture
+def pair(programs, tmp_path):
+    return RealConsul(programs, tmp_path).address, Node(programs, tmp_path).address
+
+
+def service(draw, port):
+    """The node probes a service without a check, so that one has an open port."""
+    ttl = {"TTL": "1h", "Status": draw.choice(["", "passing", "warning", "critical"])}
+    choices = {
+        "Tags": [None, [], ["blue"], ["blue", "v=2", "a.b"], ["caf\u00e9", "", "<&>"]],
+        "Meta": [None, {}, {"version": "2"}, {"color": "blue", "empty": ""}],
+        "Weights": [None, {"Passing": 1, "Warning": 1}, {"Passing": 3, "Warning": 0}],
+        "EnableTagOverride": [False],
+        "TaggedAddresses": [None, {"grpc": {"Address": "grpc://10.1.2.3:9", "Port": 9}}],
+        "Check": [None, {}, ttl, ttl, {**ttl, "Name": "beat", "Notes": "a note"}],
+    }
+    body = {key: draw.choice(values) for key, values in choices.items() if draw.random() < 0.8}
+    addresses = [
+        "", "127.0.0.1", "10.1.2.3", "web-1.test", "fd00::1", f"10.1.2.3:{port}", "http://web.test"]
+    return {"Name": draw.choice(NAMES), "Address": draw.choice(addresses), "Port": port, **body}
+
+
+def write(draw, port, consul):
+    """A route and its body.
+
+    A service keeps its name and its address: to a node, a new address may be another replica. No
+    report names an unknown check, because a new node would then withhold empty lists.
+    """
+    name = draw.choice(IDS)
+    held = read(consul, "agent/services").body.get(name)
+    place = {"Name": held["Service"], "Address": held["Address"]} if held else {}
+    registration = {**service(draw, port), **place, "ID": name}
+    reports = [
+        (f"agent/check/{draw.choice(['pass', 'warn', 'fail'])}/service:{name}", None),
+        (f"agent/check/update/service:{name}", {"Status": "passing", "Output": "fine"})]
+    return draw.choice([
+        *[("agent/service/register?replace-existing-checks=true", registration)] * 2,
+        ("agent/service/register", registration), (f"agent/service/deregister/{name}", None),
+        (f"agent/service/maintenance/{name}?enable=true&reason=disk", None),
+        (f"agent/service/maintenance/{name}?enable=false", None),
+        *(reports if f"service:{name}" in read(consul, "agent/checks").body else [])])
+
+
+def in_order(value):
+    """Neither server promises an order of services, checks, or the tags of all services."""
+    if isinstance(value, dict):
+        return {key: in_order(item) for key, item in value.items()}
+    if not isinstance(value, list):
+        return value
+
+    def name(item):
+        if not isinstance(item, dict):
+            return item
+        return item.get("CheckID") or item.get("ServiceID") or item.get("Service", {}).get("ID", "")
+    return sorted(map(in_order, value), key=name)
+
+
+def without_indexes(value):
+    if isinstance(value, dict):
+        return {key: without_indexes(item) for key, item in value.items()
+                if not key.endswith("Index")}
+    return list(map(without_indexes, value)) if isinstance(value, list) else value
+
+
+def read(address, target):
+    reply = send(address, "GET", f"/v1/{target}")
+    return reply._replace(body=in_order(reply.body))
+
+
+def named(route, lines):
+    """The lines, each behind the route without its parameters."""
+    name = "/".join(route.partition("?")[0].split("/")[:3 if route.startswith("agent/") else 2])
+    return {f"{name} {line}" for line in lines}
+
+
+def compare(route, real, ours):
+    return named(route, differences(real, ours, FREE.search))
+
+
+def unknown(found):
+    return sorted(
+        line for line in found if not any(re.search(each["match"], line) for each in KNOWN))
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_writes_and_lists_are_those_of_consul(pair, seed):
+    draw, port = random.Random(seed), int(start_backend("").rpartition(":")[2])
+    found = {}
+    for _ in range(40):
+        before = [[read(address, target) for address in pair] for target in LISTS]
+        route, body = write(draw, port, pair[0])
+        lines = compare(route, *(send(address, "PUT", f"/v1/{route}", body) for address in pair))
+        # An agent's own sync may still be under way.
+        eventually(lambda: is_synced(pair[0]))
+        for target, old in zip(LISTS, before):
+            new = [read(address, f"{target}index={reply.index}&wait=5ms")
+                   for address, reply in zip(pair, old)]
+            lines |= compare(target, *new) | wake_ups(target, old, new)
+        for target in AGENT:
+            lines |= compare(target, *(read(address, target) for address in pair))
+        found |= {line: (route, body) for line in lines - found.keys()}
+    assert not unknown(found), "\n".join(f"{line} after {found[line]}" for line in unknown(found))
+
+
+def is_synced(address):
+    listed = read(address, "health/state/any").body
+    return {(check["CheckID"], check["Status"]) for check in listed if check["ServiceID"]} == {
+        (name, check["Status"]) for name, check in read(address, "agent/checks").body.items()}
+
+
+def wake_ups(target, old, new):
+    real, ours = (before.index != after.index for before, after in zip(old, new))
+    if real == ours:
+        return set()
+    change = "a change" if without_indexes(old[0].body) != without_indexes(new[0].body) else "none"
+    return {f"{target.partition('?')[0]} {'wakes' if ours else 'sleeps'} at {change}"}
+
+
+CHECKS = [
+    {"HTTP": "http://127.0.0.1:9/", "TCP": "127.0.0.1:9", "Interval": "1s"},
+    {"GRPC": "127.0.0.1:9", "TCP": "127.0.0.1:9", "Interval": "1.5s"},
+    {"TTL": "10s", "Interval": "1s"}, {"TTL": "10s", "Interval": "1s", "TCP": "127.0.0.1:9"},
+    {"HTTP": "http://127.0.0.1:9/"}, {"Interval": "1s"}, {"TTL": "soon"}, {"TTL": "0s"},
+    {"TTL": "1m", "Status": "fine"}, {"TTL": "1m", "DeregisterCriticalServiceAfter": "1s"}]
+FIELDS = [
+    {"Name": ""}, {"Name": "a b"}, {"Name": "a_b.c"}, {"Port": 0}, {"Port": "80"},
+    {"Port": 70_000}, {"Address": "0.0.0.0"}, {"Address": "[fd00::1]"}, {"Address": "a b"},
+    {"Meta": {"a.b": "c"}}, {"Meta": {"consul-x": "c"}}, {"Meta": {"a": "x" * 513}},
+    {"Tags": ["x" * 550] * 80}, {"Tags": ["x" * 550] * 400}, {"Weights": {"Passing": 0}},
+    {"Weights": {"Passing": 70_000}}, {"Unknown": 1}, {"Locality": {"Zone": "a"}},
+    {"Ports": [{"Name": "http", "Port": 80, "Default": True}]}]
+
+
+def test_the_same_registrations_are_accepted(pair):
+    found = set()
+    for fields in FIELDS + [{"Check": check} for check in CHECKS]:
+        body = {"Name": "web", "ID": "a", "Port": 80, **fields}
+        replies = [send(address, "PUT", "/v1/agent/service/register", body) for address in pair]
+        found |= {f"{str(fields)[:40]} {line}" for line in differences(*replies)}
+    assert not unknown(found), "\n".join(unknown(found))

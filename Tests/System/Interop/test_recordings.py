@@ -1,0 +1,95 @@
+"""Replays what real clients have sent, and compares the responses with the real servers'."""
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from replies import Reply, differences, send
+from support import eventually, needs, start_node
+from test_consul import Node, RealConsul
+from test_consul_differences import in_order, is_synced, named, unknown
+
+FOLDER = Path(__file__).parent / "recordings"
+SERVERS = "server-versions"
+
+
+def names(folder):
+    return sorted(path.stem for path in (FOLDER / folder).glob("*.jsonl") if path.stem != SERVERS)
+
+
+def recorded(folder, name):
+    """The method, the target, the body and the headers of each request."""
+    for line in (FOLDER / folder / f"{name}.jsonl").read_text().splitlines():
+        each = json.loads(line)
+        if "request" in each:
+            headers = dict(header.split(": ", 1) for header in each["headers"])
+            yield (*each["request"].split()[:2], each["body"], headers)
+        else:
+            yield each["method"], each["target"], each.get("body"), each["headers"]
+
+
+@needs("consul")
+@pytest.mark.parametrize("client", names("consul"))
+def test_consul_and_a_node_respond_alike(client, programs, tmp_path):
+    """Only types are compared, because the recorded services are not there to be checked."""
+    node = Node(programs, tmp_path, allow="0.0.0.0/0")
+    pair, found = (RealConsul(programs, tmp_path).address, node.address), set()
+    for method, target, body, headers in recorded("consul", client):
+        target = re.sub(r"index=\d+", "index=0", target)
+        real, ours = (send(address, method, target, body, headers) for address in pair)
+        if method == "PUT":
+            eventually(lambda: is_synced(pair[0]))
+        real, ours = (reply._replace(body=in_order(reply.body)) for reply in (real, ours))
+        found |= named(target.removeprefix("/v1/"), differences(real, ours, lambda _: True))
+    assert not unknown(found), "\n".join(unknown(found))
+
+
+def eureka_replies():
+    """By case, the recorded replies of a server with the instance of `client-*`."""
+    cases = {}
+    for line in (FOLDER / "eureka" / f"{SERVERS}.jsonl").read_text().splitlines():
+        each = json.loads(line)
+        kind = each["headers"].get("Content-Type", "")
+        cases.setdefault(each["case"], []).append(
+            (*each["request"].split(), Reply(each["status"], kind, each["body"], None)))
+    return cases
+
+
+@pytest.mark.parametrize("case", eureka_replies())
+def test_a_node_responds_as_eureka_did(case, programs, tmp_path):
+    node, found = start_node(programs, tmp_path, "eureka.enabled = true"), set()
+    replies = eureka_replies()[case]
+    instance = replies[0][2].body["applications"]["application"][0]["instance"][0]
+    assert send(node, "POST", "/eureka/apps/SHOP", {"instance": instance}).status == 204
+    for method, target, real in replies:
+        ours = send(node, method, target, headers={"Accept": "application/json"})
+        lines = differences(real, ours, re.compile("Timestamp$|versions__delta").search)
+        found |= {f"{method} {target} {real.status} {line}" for line in lines}
+    known = [
+        # Eureka 1 names a type for an empty body, and Eureka 2 does not.
+        r"^(PUT|DELETE) .* 200 type '' for 'application/json'",
+        # After a 404 with a body, clients of Spring Cloud 2021.0 would not register again.
+        r"^PUT .* 404 (type ''|: str for dict)",
+        # A new node that has refused a heartbeat withholds deltas for a minute.
+        r"^GET .*/delta 200 status 503"]
+    assert [line for line in found if not any(re.search(each, line) for each in known)] == []
+
+
+@pytest.mark.parametrize("client", names("eureka"))
+def test_eurekas_clients_get_what_they_can_read(client, programs, tmp_path):
+    node = start_node(programs, tmp_path, 'eureka.enabled = true\nchecks.allow = ["127.0.0.1"]')
+    registered = set()
+    for method, target, body, headers in recorded("eureka", client):
+        reply = send(node, method, target, body, headers)
+        accept = next((value for key, value in headers.items() if key.lower() == "accept"), "")
+        if method == "POST":
+            assert reply.status == 204, reply
+            registered.add(target.rpartition("/")[2].lower())
+        app = (target.split("?")[0].lower().split("/") + [""])[3]
+        # A heartbeat may be that for a lost instance.
+        assert reply.status in ((200, 204, 404) if app in registered else (200, 404, 503)), target
+        if reply.status == 200 and method == "GET":
+            assert reply.type == ("application/json" if "json" in accept else "application/xml")
+        elif reply.status != 503:
+            assert (reply.type, reply.body) == ("", ""), target
