@@ -15,7 +15,8 @@ SERVERS = "server-versions"
 
 
 def names(folder):
-    return sorted(path.stem for path in (FOLDER / folder).glob("*.jsonl") if path.stem != SERVERS)
+    return sorted(path.stem for path in (FOLDER / folder).glob("*.jsonl")
+                  if not path.stem.startswith("server"))
 
 
 def recorded(folder, name):
@@ -29,13 +30,29 @@ def recorded(folder, name):
             yield each["method"], each["target"], each.get("body"), each["headers"]
 
 
+def on_one_machine(requests):
+    """A recording joins runs on several machines, and a replay comes from one. So a service leaves
+    before it registers at another address. Until its first check, a node would keep both."""
+    addresses = {}
+    for method, target, body, headers in requests:
+        if target.startswith("/v1/agent/service/register"):
+            service = {key.lower(): value for key, value in json.loads(body).items()}
+            name, address = service.get("id") or service["name"], service.get("address")
+            if addresses.get(name, address) != address:
+                yield "PUT", f"/v1/agent/service/deregister/{name}", None, {}
+            addresses[name] = address
+        elif target.startswith("/v1/agent/service/deregister/"):
+            addresses.pop(target.split("?")[0].rsplit("/", 1)[1], None)
+        yield method, target, body, headers
+
+
 @needs("consul")
 @pytest.mark.parametrize("client", names("consul"))
 def test_consul_and_a_node_respond_alike(client, programs, tmp_path):
     """Only types are compared, because the recorded services are not there to be checked."""
     node = Node(programs, tmp_path, allow="0.0.0.0/0")
     pair, found = (RealConsul(programs, tmp_path).address, node.address), set()
-    for method, target, body, headers in recorded("consul", client):
+    for method, target, body, headers in on_one_machine(recorded("consul", client)):
         target = re.sub(r"index=\d+", "index=0", target)
         real, ours = (send(address, method, target, body, headers) for address in pair)
         if method == "PUT":
