@@ -252,6 +252,22 @@ import Testing
                 + "\"0.0.0.0:7171\" and the machine has only loopback addresses")
     }
 
+    @Test(arguments: [
+        (["169.254.7.2", "10.0.0.5"], "0.0.0.0:7171 10.0.0.5:7171"),
+        (["169.254.7.2", "2001:db8::5"], "[::]:7171 [2001:db8::5]:7171"),
+        (["169.254.7.2"], "0.0.0.0:7171 169.254.7.2:7171"),
+    ])
+    func `a node announces an address that it serves and others reach`(
+        addresses: [String], expected: String
+    ) throws {
+        var machine = Samples.machine
+        machine.addresses = addresses
+        let loaded = try Samples.load(
+            "env.zone = \"z\"\nenv.DeployEnv = \"d\"\nhttpServer.addr = \":7171\"", machine: machine
+        ).configuration
+        #expect("\(loaded.listen) \(loaded.advertise)" == expected)
+    }
+
     @Test func `a zone is never guessed`() {
         #expect(
             Samples.complaint(about: "env.DeployEnv = \"dev\"")

@@ -190,6 +190,12 @@ extension Configuration {
         }
         readLimits(&reader, machine: machine, nodeCount: seedCount)
         advertise = Self.advertise(reading: &reader, listen: listen, machine: machine)
+        // A node serves the address that it announces, and `::` takes IPv4 too.
+        if listen.host == "0.0.0.0", advertise.host.contains(":"),
+            machine.addresses.contains(advertise.host)
+        {
+            listen.host = "::"
+        }
         admin = reader.optionalEndpoint("admin.listen", default: admin)
         metricsAppsMax = reader.integer(
             "metrics.apps_max", default: metricsAppsMax, in: 0...1_000_000)
@@ -220,7 +226,8 @@ extension Configuration {
     }
 
     /// The address that others are told: the setting, or else the listening address. Instead of a
-    /// wildcard it is the machine's first address that is not loopback.
+    /// wildcard it is the machine's first address that is not loopback. A link-local address is the
+    /// last resort, because some platforms give every container the same one.
     private static func advertise(
         reading reader: inout SettingReader, listen: Endpoint, machine: Machine
     ) -> Endpoint {
@@ -233,7 +240,8 @@ extension Configuration {
         }
         var chosen = listen
         if listen.isWildcard {
-            guard let address = machine.addresses.first else {
+            let routable = machine.addresses.first { IPAddress($0)?.isLinkLocal != true }
+            guard let address = routable ?? machine.addresses.first else {
                 reader.reject(
                     key, found: "missing",
                     allowed: "\(Rule.reachableAddress), because httpServer.addr is \"\(listen)\" "
