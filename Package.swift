@@ -64,7 +64,7 @@ let program: [Target] = [
         "Commands",
         uses: [
             "DiscoveryShared", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryStore",
-            "DiscoveryCommandLine",
+            "DiscoveryCommandLine", "DiscoveryProtocolKit", "DiscoveryConsul", "DiscoveryEureka",
         ]),
     .executableTarget(
         name: "Discovery",

@@ -81,7 +81,7 @@ struct ChartPortTests {
         Chart("gRPC as HTTP", "grpc:90=http http:91", main: 90, grpc: 90, http: 91),
     ]
 
-    private func pod(_ ports: String, label: String? = nil) throws -> Pod {
+    private func pod(_ ports: String, label: String? = nil) throws -> WantedInstance {
         let ports = ports.split(separator: " ").map { text in
             let parts = text.split { ":/=".contains($0) }
             let declared = text.split(separator: "=").dropFirst().first ?? ""
@@ -92,7 +92,7 @@ struct ChartPortTests {
             SliceText.slice(
                 "s", [SliceText.pod("a")], ports: "[\(ports.joined(separator: ","))]",
                 mainPort: label))
-        return Pod(merging: slice.members.map(\.member))
+        return WantedInstance(merging: slice.members.map(\.member))
     }
 
     @Test(arguments: [
@@ -120,7 +120,7 @@ struct ChartPortTests {
                     "s", [SliceText.pod("a", ip)], ports: "[\(ports.joined(separator: ","))]")
             ).members.map(\.member)
         }
-        let addresses = Pod(merging: members).addresses
+        let addresses = WantedInstance(merging: members).addresses
         #expect(addresses.count == 64 && addresses.count { $0.hasPrefix("http://") } == 40)
     }
 

@@ -6,8 +6,8 @@ import TestSupport
 
 /// A reconciler, and a registry that refuses too many addresses and the app `forbidden`.
 final class ImportRig {
-    var registry: [Pod.Key: Pod] = [:]
-    var reconciler = Reconciler(allowsMassCancel: false)
+    var registry: [ImportKey: WantedInstance] = [:]
+    var reconciler = Reconciler<EndpointSlice.Member>(allowsMassCancel: false)
     var addressesMax = 64
     private var now: Instant = 0
 
@@ -16,7 +16,7 @@ final class ImportRig {
     }
 
     func apply(_ texts: String...) throws {
-        for text in texts { reconciler.apply(try Self.slice(text), at: now) }
+        for text in texts { reconciler.apply(try Self.slice(text).part, at: now) }
     }
 
     func list(_ texts: [String], nodeGivesLists: Bool = true) throws {
@@ -28,7 +28,7 @@ final class ImportRig {
 
     /// Returns the number of registers and cancels.
     @discardableResult
-    func write(after time: TimeSpan = Reconciler.grace) -> Int {
+    func write(after time: TimeSpan = Reconciler<EndpointSlice.Member>.grace) -> Int {
         now += time
         let writes = reconciler.takeWrites(at: now)
         for first in writes {
@@ -44,7 +44,7 @@ final class ImportRig {
         return writes.isEmpty ? 0 : writes.count + write(after: 0)
     }
 
-    func backfill(for held: [Pod.Key: Pod]) -> [PodWrite] {
+    func backfill(for held: [ImportKey: WantedInstance]) -> [ImportWrite] {
         reconciler.backfill(for: held)
     }
 

@@ -96,7 +96,7 @@ extension ReconcilerTests {
             "metadata":{"port.http":"80","discovery.machine":"worker-p0",
             "discovery.spared":"12/12"}}
             """
-        rig.registry[key] = Pod(try API.ImportedInstance(partial: text))
+        rig.registry[key] = WantedInstance(try API.ImportedInstance(partial: text))
         rig.reconciler = Reconciler(allowsMassCancel: false)
         try rig.list([slice(0..<1)])
         #expect(rig.write() == 1 && rig.registry[key] == pod)

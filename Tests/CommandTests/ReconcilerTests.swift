@@ -69,7 +69,7 @@ struct ReconcilerTests {
         rig.write()
         try rig.apply(slice(0..<2))
         if isWatchCut { rig.reconciler.finishWatch() }
-        #expect(rig.write(after: Reconciler.grace - 1) == 0)
+        #expect(rig.write(after: Reconciler<EndpointSlice.Member>.grace - 1) == 0)
         try rig.apply(slice(2..<3, name: "other"))
         #expect(rig.write() == 0 && rig.registry.count == 3)
     }
@@ -88,7 +88,7 @@ struct ReconcilerTests {
 
     @Test(arguments: [(-503, true), (429, true), (408, true), (-403, false), (413, false)])
     func `a refusal for load is temporary`(code: Int, isTemporary: Bool) {
-        #expect(PodWrite.Refusal(code: code, message: "").isTemporary == isTemporary)
+        #expect(ImportWrite.Refusal(code: code, message: "").isTemporary == isTemporary)
     }
 
     @Test func `a pod whose update is refused follows its status with the old addresses`() throws {

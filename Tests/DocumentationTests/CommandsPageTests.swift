@@ -39,7 +39,10 @@ import Testing
 
     @Test func `every command that reports something takes --json`() {
         let others = commands().filter { !flags(of: $0.value).contains("--json") }.keys
-        #expect(Set(others) == ["serve", "run", "forward", "kubernetes import", "xds-bootstrap"])
+        let lasting = [
+            "serve", "run", "forward", "kubernetes import", "mirror consul", "mirror eureka",
+        ]
+        #expect(Set(others) == Set(lasting + ["xds-bootstrap"]))
     }
 
     @Test func `every command line in the manual has only flags of its command`() throws {

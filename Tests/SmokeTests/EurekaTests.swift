@@ -16,7 +16,6 @@ extension SmokeTests {
                 + "\(node.upHosts.count)"
         }
 
-        /// The steps are those of docs/guides/migrating-consul-eureka.md.
         @Test func `a program that has moved replaces its stand-in`() throws {
             let standIn = try FinishedCommand([
                 "register", "demo.app", "h:1", "--env", "dev", "--addr", "http://10.0.0.1:80",

@@ -74,9 +74,10 @@ enum Rules {
                 return "only Sources/Discovery/Program may import the server: move it to Shared"
             }
             if protocols.contains(where: { module == "Discovery\($0)" }),
-                !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift"
+                !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift",
+                !file.isUnder("Sources/Discovery/Commands/Mirror")
             {
-                return "only Server/Protocols.swift names a protocol: go through the gateway"
+                return "only Protocols.swift and the mirror name a protocol: go through the gateway"
             }
             // The rest of Foundation brings 40 MB of Unicode tables.
             if module.hasPrefix("Foundation"), module != "FoundationEssentials" {

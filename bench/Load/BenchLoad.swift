@@ -80,7 +80,7 @@ struct BenchLoad {
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
-        streams, evacuation, splits, pods, visibility, paced, changes, crowd, soak
+        streams, evacuation, splits, pods, mirror, visibility, paced, changes, crowd, soak
 
     /// The compiler optimises for size whatever these leave out.
     static let training: [Scenario] = [
@@ -120,6 +120,7 @@ extension Bench {
         case .evacuation: return try evacuation()
         case .splits: return try splits()
         case .pods: return try importing()
+        case .mirror: return try mirroring()
         case .visibility: return try visibility()
         case .soak: return try soak()
         case .store: return try store()

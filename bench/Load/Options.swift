@@ -77,6 +77,7 @@ struct Options {
           streams    memory of gRPC streams, one change for all, and floods of frames
           evacuation 100,000 instances leave traffic by one order, and come back
           pods       20,000 and 200,000 pods of Kubernetes are imported, and change
+          mirror     20,000 instances of Consul are mirrored, if it is in PATH, and change
           splits     reads of an app with a split against one without
           visibility the metrics of 10,000 and 100,000 apps; memory under invented names
           queue      the share of the serial queue in a renewal and a wake-up

@@ -303,7 +303,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.source }}: the importer is cut off or gone, so its pods are stale"
+          summary: "{{ $labels.source }}: the importer is cut off or gone, so its lists are stale"
       - alert: DiscoveryImportIncomplete
         # In a partition the gauges are those of each side in turn.
         expr: >-

@@ -21,6 +21,7 @@ package enum ClientCommands {
             subcommands: [
                 RunCommand.self, RegisterCommand.self, SetCommand.self, CancelCommand.self,
                 DrainCommand.self, UndrainCommand.self, ImportCommand.self, KubernetesCommand.self,
+                MirrorCommand.self,
             ]),
         CommandGroup(
             name: "Traffic",

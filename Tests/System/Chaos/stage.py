@@ -14,6 +14,7 @@ from callers import Callers
 from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within, zone_of
 from clock import Clock
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
+from mirror import Mirror
 from network import Network, command
 from operators import Operators
 from plan import Plan
@@ -53,6 +54,7 @@ class Stage:
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.agent: Agent | None = None
+        self.mirror: Mirror | None = None
         self.links: frozenset[Link] = frozenset()
         # The faults in effect, and when each really began.
         self.active: dict[Fault, float] = {}
@@ -85,6 +87,8 @@ class Stage:
             self.wait_for(self.agent.set_up)
         if not self.plan.released:
             self.wait_for(successor.set_up)
+            self.mirror = Mirror(self.launcher, self.clock)
+            self.wait_for(self.mirror.unsettled)
 
     def start_nodes(self) -> None:
         """The last node of this release joins the running cluster with a foreign store."""
@@ -168,6 +172,8 @@ class Stage:
             clock.spawn(self.agent.play)
         if not plan.released:
             clock.spawn(partial(successor.play, clock))
+        if self.mirror:
+            self.mirror.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
         moments |= {moment for fault in plan.faults if fault.effect is Effect.STUTTER
                     for moment in range(int(fault.begin), int(fault.end))}
@@ -175,6 +181,8 @@ class Stage:
             clock.sleep(moment - clock.now())
             self.step(moment)
             self.pods.step()
+            if self.mirror:
+                self.mirror.step()
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
         self.wait_for(self.foreigners)
@@ -185,6 +193,8 @@ class Stage:
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.pods.unfilled)
         self.wait_for(successor.overridden)
+        if self.mirror:
+            self.wait_for(self.mirror.unsettled)
         if self.agent:
             self.wait_for(self.agent.unsettled)
         is_full = any(self.has(Effect.FULL_DISK, each) for each in NODES)

@@ -1,16 +1,15 @@
 """The steps of docs/guides/migrating-consul-eureka.md, there and back, with real Consul agents."""
 import json
 import os
-import re
 import socket
 import subprocess
 import threading
 
 import consul
 
-from support import DISCOVERY, ROOT, eventually, free_port, get, needs, start_node
+from mirrors import Mirror, run
+from support import DISCOVERY, eventually, free_port, get, needs, start_node
 
-GUIDE = (ROOT / "docs/guides/migrating-consul-eureka.md").read_text()
 CONSUL_TOKEN = "11111111-2222-3333-4444-555555555555"
 CONSUL_SETTINGS = f"""
     disable_update_check = true
@@ -65,7 +64,7 @@ def client(port):
 
 def blue_ports(port, **wait):
     index, entries = client(port).health.service("web", tag="blue", passing=True, **wait)
-    return index, {each["Service"]["Port"] for each in entries}
+    return index, sorted(each["Service"]["Port"] for each in entries)
 
 
 class Caller(threading.Thread):
@@ -86,13 +85,13 @@ class Caller(threading.Thread):
                 return
             self.seen.append(ports)
 
-    def has_only_seen(self, ports):
+    def has_only_seen(self, *allowed):
         # The query under way may have begun before the last step.
         count = len(self.seen)
         eventually(lambda: len(self.seen) > count + 1 or not self.is_alive())
         self.ended.set()
         self.join()
-        assert self.seen and [each for each in self.seen if each != ports] == []
+        assert self.seen and [each for each in self.seen if each not in allowed] == []
 
 
 class Program:
@@ -110,12 +109,10 @@ class Program:
         self.agent.check.ttl_pass("service:web-own")
 
 
-def definition(path, port, name):
-    """The guide's placeholder for a provider on this port."""
-    text = re.search(r"```json\n(.*?)```", GUIDE, re.S)[1]
-    text = text.replace("10.1.0.20", "127.0.0.1").replace("8080", str(port)).replace("5s", "1s")
-    service = json.loads(text)["service"] | {"id": name, "token": CONSUL_TOKEN}
-    path.write_text(json.dumps({"service": service}))
+def definition(path, port):
+    path.write_text(json.dumps({"service": {
+        "name": "web", "id": "web-1", "address": "127.0.0.1", "port": port, "tags": ["blue"],
+        "check": {"tcp": f"127.0.0.1:{port}", "interval": "1s"}, "token": CONSUL_TOKEN}}))
     return path
 
 
@@ -147,9 +144,8 @@ def start_forwarder(programs, node, folder):
 def test_no_caller_misses_a_provider_there_and_back(programs, tmp_path):
     listeners = [socket.create_server(("127.0.0.1", 0), backlog=4096) for _ in range(2)]
     fixed, own = (each.getsockname()[1] for each in listeners)
-    both = {fixed, own}
-    file = definition(tmp_path / "web.json", fixed, "web-1")
-    placeholder = definition(tmp_path / "placeholder.json", own, "web-placeholder")
+    both = sorted([fixed, own])
+    file = definition(tmp_path / "web.json", fixed)
     server = Agent(programs, "server", "-dev")
     join = ["-retry-join", f"127.0.0.1:{server.serf}", "-data-dir"]
     first = Agent(programs, "first", *join, tmp_path / "first", "-config-file", file)
@@ -158,41 +154,44 @@ def test_no_caller_misses_a_provider_there_and_back(programs, tmp_path):
     program.restart(second.port)
     node = start_guarded_node(programs, tmp_path)
     forwarders = [start_forwarder(programs, node, tmp_path) for _ in range(2)]
+    url = f"http://127.0.0.1:{server.port}"
+    tokens = {"CONSUL_HTTP_TOKEN": CONSUL_TOKEN, "DISCOVERY_TOKEN_FILE": str(tmp_path / "token")}
 
-    def register_placeholders():
-        assert services(forwarders[1], "register", placeholder) == 0
-        assert services(second.port, "register", placeholder) == 0
+    def compare(ports):
+        eventually(lambda: blue_ports(server.port)[1] == ports, 30)
+        eventually(lambda: run("consul", url, node, "--dry-run", env=tokens).returncode == 0, 30)
 
-    def compare(ports=both):
-        eventually(
-            lambda: blue_ports(server.port)[1] == blue_ports(forwarders[0])[1] == ports
-            and any(each["Service"]["ID"] == "web-placeholder" for each in
-                    client(server.port).health.service("web", passing=True)[1]), 30)
+    def restart(registry):
+        """A program is missing only while it restarts."""
+        program.restart(registry)
+        if registry == second.port:
+            compare(both)
+        eventually(lambda: blue_ports(forwarders[0])[1] == both)
 
-    eventually(lambda: blue_ports(server.port)[1] == both, 30)
-    in_consul = Caller(first.port)
+    mirror = Mirror(programs, "consul", url, node, env=tokens)
+    compare(both)
+    always, throughout = Caller(forwarders[0]), Caller(forwarders[0])
     assert services(node.split(":")[1], "register", file) != 0
     assert services(forwarders[0], "register", file) == 0
-    register_placeholders()
-    compare()
-    in_discovery = Caller(forwarders[0])
-    for registry in (forwarders[1], second.port, forwarders[1]):
-        program.restart(registry)
-    in_consul.has_only_seen(both)
+    always.has_only_seen(both)
 
+    restart(forwarders[1])
+    compare([fixed])
+    always = Caller(forwarders[0])
     for agent in (first, second):
         agent.stop()
-    assert services(forwarders[1], "deregister", "-id", "web-placeholder") == 0
+    mirror.process.kill()
+    assert run("consul", url, node, "--prune", env=tokens).returncode in (0, 1)
+    always.has_only_seen(both)
 
     for agent in (first, second):
         agent.start()
-    register_placeholders()
-    compare()
-    in_consul = Caller(first.port)
-    program.restart(second.port)
-    for caller in (in_consul, in_discovery):
-        caller.has_only_seen(both)
+    Mirror(programs, "consul", url, node, env=tokens)
+    compare([fixed])
+    restart(second.port)
+    assert services(forwarders[0], "deregister", file) == 0
+    throughout.has_only_seen(both, [fixed])
 
-    # Both registries notice that a provider has died.
+    # The copy of a provider that has died leaves too.
     listeners[0].close()
-    compare({own})
+    eventually(lambda: blue_ports(forwarders[0])[1] == [own], 30)

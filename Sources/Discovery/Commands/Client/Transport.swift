@@ -37,9 +37,14 @@ final class Transport: Sendable {
             timeoutMilliseconds: milliseconds, replyBytesMax: bytesMax)
         if !present.token.isEmpty { call.headers = [("Discovery-Token", present.token)] }
         adjust(&call)
+        return send(call)
+    }
+
+    /// Adds no credentials, so the call may go to a server that is no node.
+    func send(_ call: OutgoingCall) -> CallOutcome {
         let outcome = Mutex(CallOutcome.failure(.stopped))
         let done = DispatchSemaphore(value: 0)
-        group.handles[0].perform { [call] loop in
+        group.handles[0].perform { loop in
             loop.call(call) { result in
                 outcome.withLock { $0 = result }
                 done.signal()

@@ -5,8 +5,6 @@ internal import DiscoveryWire
 /// What the importer needs of an object of `discovery.k8s.io/v1`.
 struct EndpointSlice {
     struct Member {
-        /// The `name` of its slice.
-        let slice: String
         let ip: IPAddress
         let ports: [ServicePort]
         /// The name of its node in Kubernetes.
@@ -25,9 +23,11 @@ struct EndpointSlice {
     let app: String
     /// The zones of its pods in Kubernetes.
     private(set) var zones: Set<String> = []
-    var members: [(key: Pod.Key, member: Member)] = []
+    var members: [(key: ImportKey, member: Member)] = []
     /// Why the Service is not imported, or only in part.
     private(set) var problem: String?
+
+    var part: SourcePart<Member> { SourcePart(name: name, members: members) }
 
     init(_ object: JSONTree, _ naming: PodNaming) {
         let (metadata, endpoints) = (object["metadata"], object["endpoints"].items)
@@ -56,13 +56,13 @@ struct EndpointSlice {
                 continue
             }
             let pod = endpoint["targetRef"]["name"].textIfAny ?? "\(ip)"
-            let key = Pod.Key(
+            let key = ImportKey(
                 app: app, zone: naming.zone(for: endpoint["zone"].text),
                 hostname: naming.hostname(of: pod, in: namespace))
             let isUp = Self.isUp(endpoint["conditions"])
             let machine = endpoint["nodeName"].textIfAny.flatMap { $0.isEmpty ? nil : $0 }
             members.append(
-                (key, Member(slice: name, ip: ip, ports: ports, machine: machine, isUp: isUp)))
+                (key, Member(ip: ip, ports: ports, machine: machine, isUp: isUp)))
             zones.insert(endpoint["zone"].text)
         }
     }

@@ -60,23 +60,16 @@ struct KubernetesAPI {
         fileprivate var isSilent = true
         fileprivate var began = Clocks.now.monotonic
 
-        enum News {
-            case nothing
-            /// If only by a bookmark.
-            case heard
-            /// A whole watch has brought nothing. That is usual in a quiet cluster, but a server is
-            /// also silent about a version from the future, as after a restore of etcd.
-            case needsList
-        }
-
         /// Visits the slices that have changed. After an error only a new list is right.
         mutating func read(
             within time: TimeSpan, _ visit: (JSONTree, _ isDeleted: Bool) -> Void
         )
-            throws(CommandFailure) -> News
+            throws(CommandFailure) -> SourceNews
         {
             guard let lines = try lines(of: stream, within: time) else {
                 let now = Clocks.now.monotonic
+                // A watch without an event is usual in a quiet cluster. But a server also says
+                // nothing about a version from the future, as after a restore of etcd.
                 if isSilent, now - began > watchSeconds / 2 * TimeSpan.second { return .needsList }
                 if isSilent { throw failure("a watch has ended early, without an event") }
                 (stream, isSilent, began) = (try api.events(after: version), true, now)

@@ -121,15 +121,15 @@ struct KubernetesImportCommand: ClientCommand {
             otherZone: zone ?? Environment["ZONE"],
             envs: Dictionary(envPairs.map { ($0[0], $0[1]) }) { $1 },
             otherEnv: try env.value(at: registry))
-        var all: [ImportedPods] = []
+        var all: [ImportedInstances] = []
         for env in naming.allEnvs {
             all.append(
-                ImportedPods(
+                ImportedInstances(
                     registry: try nodes.connect(isFollowing: true), env: env, source: source))
         }
-        if prune { return try cancelAll(all) }
-        let figures = ImportMetrics(source: source, envs: naming.allEnvs)
-        let group = try startLoop(serving: figures)
+        if prune { return try ImportedInstances.prune(all) }
+        let figures = ImportMetrics(source: source, envs: naming.allEnvs, gauges: PodSource.gauges)
+        let group = try figures.startLoop(at: metrics)
         let api = try api.connect(namespace: namespace, on: group.handles[0])
         // Each env has its own importer, because a node lists and compares one env at a time.
         for pods in all {
@@ -137,75 +137,14 @@ struct KubernetesImportCommand: ClientCommand {
             CommandOutput.note("importing \(source) into env \(pods.env)")
             DispatchQueue(label: "discovery.importer").async { [allowMassCancel] in
                 var importer = Importer(
-                    api: api, pods: pods, naming: naming, lag: lag, metrics: figures,
+                    source: PodSource(api: api, naming: naming, env: pods.env), target: pods,
+                    lag: lag, metrics: figures,
                     reconciler: Reconciler(allowsMassCancel: allowMassCancel))
                 importer.run()
             }
         }
         var review = ServiceReview(api: api)
         withExtendedLifetime(group) { review.run() }
-    }
-
-    private func startLoop(serving figures: ImportMetrics) throws(CommandFailure) -> LoopGroup {
-        let place = metrics.flatMap { Endpoint($0) }
-        if let metrics, place == nil {
-            throw .broken(
-                Message.wrong(
-                    "--metrics", JSONTree.text(metrics).found,
-                    mustBe: "an address like 0.0.0.0:7173"))
-        }
-        let listeners = place.map { [ListenerConfiguration(host: $0.host, port: $0.port)] } ?? []
-        var limits = HTTPLimits()
-        limits.connectionsMax = 64
-        do throws(LoopError) {
-            let group = try LoopGroup.start(
-                LoopGroup.makeHandles(count: 1),
-                LoopConfiguration(listeners: listeners, limits: limits)
-            ) {
-                ImportMetrics.Page(figures, on: $0)
-            }
-            if let place {
-                StandardStream.error.write(
-                    line: "metrics on \(Endpoint(host: place.host, port: group.ports[0]))")
-            }
-            return group
-        } catch {
-            throw .broken("\(error)")
-        }
-    }
-
-    /// Asks every node, because a pod that only one side of a partition has would return for good.
-    private func cancelAll(_ all: [ImportedPods]) throws(CommandFailure) {
-        var (found, cancelled) = (Set<Pod.Key>(), Set<Pod.Key>())
-        var failure: CommandFailure?
-        for (pods, node) in all.flatMap({ pods in pods.registry.nodes.map { (pods, $0) } }) {
-            do throws(CommandFailure) {
-                let there = try pods.at(node)
-                guard let held = try there.read() else {
-                    throw .refused(
-                        code: -500, message: "the node has just started; try again in a minute")
-                }
-                found.formUnion(held.keys)
-                var refusals: [PodWrite.Refusal] = []
-                try there.write(held.keys.map(PodWrite.cancel)) { write, refusal in
-                    if let refusal { refusals.append(refusal) } else { cancelled.insert(write.key) }
-                }
-                if let refusal = refusals.first { throw refusal.failure }
-            } catch {
-                // The last failure is told as the command ends.
-                failure?.tell()
-                failure = error
-                if case .refused(let code, let message) = error {
-                    failure = .refused(code: code, message: "\(message) (at \(node))")
-                }
-            }
-        }
-        if found.isEmpty {
-            let envs = all.map(\.env).joined(separator: " or ")
-            throw failure ?? .nothing("env \(envs) has no instance of \(all[0].source)")
-        }
-        try CommandOutput.write(line: "deregistered \(cancelled.count) of \(found.count) instances")
-        if let failure { throw failure }
     }
 }
 

@@ -70,6 +70,10 @@ struct InstanceStory {
     private func presence(_ hostname: String) -> String? {
         guard let instance = story.instances.first else { return nil }
         let silent = instance.silentMilliseconds / 1000
+        if instance.isSuperseded {
+            return "\(hostname) is a mirrored copy, and is unlisted while another instance of the "
+                + "app has its ID or its address."
+        }
         if let finding = instance.critical {
             let state = instance.state ?? "critical"
             return "\(hostname) is \(state) since \(finding.time), and takes no traffic: "

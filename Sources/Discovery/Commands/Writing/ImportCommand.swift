@@ -54,7 +54,7 @@ struct ImportCommand: ClientCommand {
         var lines = try read(text)
         let registry = try nodes.connect(seconds: nil)
         try ImportLine.compare(&lines, at: registry)
-        let due = lines.filter { $0.isNew || (update && !$0.differences.isEmpty) }
+        let due = lines.filter { $0.isNew || (update && $0.differs) }
         for line in due {
             if let problem = ExportLine.obstacle(toWriting: line.instance) {
                 throw malformed(line: line.number, problem)
@@ -101,7 +101,7 @@ struct ImportCommand: ClientCommand {
 
     private func report(_ lines: [ImportLine], due: [ImportLine]) throws(CommandFailure) {
         let (added, skipped) = (due.count(where: \.isNew), lines.count - due.count)
-        let differing = lines.count { !$0.differences.isEmpty }
+        let differing = lines.count { $0.differs }
         if !update, differing > 0 {
             let (subject, object) =
                 differing == 1 ? ("instance differs", "it") : ("instances differ", "them")

@@ -5,9 +5,8 @@ internal import DiscoveryWire
 struct ImportLine {
     let number: Int
     let instance: API.Instance
-    private(set) var isNew = true
-    /// Sorted by field, and empty for a new instance.
-    private(set) var differences: [(field: String, before: JSONTree, after: JSONTree)] = []
+    /// Nil if the registry has the instance as the line wants it.
+    private(set) var change: InstanceChange?
     /// Why the node would refuse to change the instance.
     private(set) var refusal: String?
     /// Nodes before release 1.5 can only replace a whole instance.
@@ -15,14 +14,14 @@ struct ImportLine {
 
     init(number: Int, instance: API.Instance) { (self.number, self.instance) = (number, instance) }
 
-    var text: String {
-        let changes = differences.map { "\($0) \($1.json) -> \($2.json)" }
-        return isNew
-            ? "+ \(instance.title)" : "~ \(instance.title): \(changes.joined(separator: ", "))"
-    }
+    var isNew: Bool { change?.isAddition == true }
+    var differs: Bool { change != nil && !isNew }
+    var text: String { change?.text(for: instance.title) ?? "" }
 
     var tree: JSONTree {
-        let fields = differences.map { ($0, JSONTree.record(["before": $1, "after": $2])) }
+        let fields = (change?.fields ?? []).map {
+            ($0, JSONTree.record(["before": $1, "after": $2]))
+        }
         return instance.key.tree.adding([
             "line": .count(number), "new": .boolean(isNew), "differences": JSONMap(fields).tree,
         ])
@@ -39,50 +38,60 @@ struct ImportLine {
             let all = try HeldInstances.of(
                 API.AppName(env: key.env, appid: key.appid), at: registry)
             let held = Dictionary(all.map { ($0.key.names, $0) }) { $1 }
+            var (before, wanted) = ([ImportKey: WantedInstance](), [Int: WantedInstance]())
             for index in indices {
-                guard let old = held[lines[index].instance.key.names] else { continue }
-                try lines[index].compare(with: old, at: registry)
+                let line = lines[index]
+                let forms = try lines[index].forms(
+                    beside: held[line.instance.key.names], at: registry)
+                (before[line.key], wanted[index]) = (forms.before, forms.after)
             }
+            // A file removes nothing, so the reconciler gets only what the file names.
+            var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false)
+            reconciler.beginRound(from: before)
+            let members = indices.compactMap { index in wanted[index].map { (lines[index].key, $0) }
+            }
+            reconciler.apply(SourcePart(name: "", members: members), at: Instant(0))
+            let differences = reconciler.differences
+            for index in indices { lines[index].change = differences[lines[index].key] }
         }
     }
 
-    /// Only the node knows what it would make of a line that is not exactly what it has.
-    private mutating func compare(with old: API.Instance, at registry: RegistryConnection)
-        throws(CommandFailure)
+    private var key: ImportKey {
+        ImportKey(app: instance.key.appid, zone: instance.key.zone, hostname: instance.key.hostname)
+    }
+
+    /// The instance as it is, and as the line would leave it. Only the node knows what it would
+    /// make of a line that is not exactly what it has.
+    private mutating func forms(beside old: API.Instance?, at registry: RegistryConnection)
+        throws(CommandFailure) -> (before: WantedInstance?, after: WantedInstance)
     {
-        isNew = false
-        note(from: old, to: instance)
-        if differences.isEmpty { return }
+        let (before, after) = (old.map(WantedInstance.init), WantedInstance(instance))
+        guard let before, before != after else { return (before, after) }
         guard let answer = try registry.askIfServed(.edit, instance.fields + [("dry_run", "true")])
         else {
-            let kept = Orders.Kind.allCases.map {
-                "metadata." + String(decoding: $0.entry(nil).key, as: UTF8.self)
+            var after = WantedInstance(instance.unmarked(status: nil))
+            for kind in Orders.Kind.allCases {
+                let kept = String(decoding: kind.entry(nil).key, as: UTF8.self)
+                after.metadata[kept] = before.metadata[kept]
             }
-            note(from: old, to: instance.unmarked(status: nil))
-            return differences.removeAll { kept.contains($0.field) }
+            return (before, after)
         }
         route = .edit
-        switch answer.code {
-        case -404: (isNew, differences) = (true, [])
-        case -400: refusal = answer.message
-        default:
-            let edit = try answer.data(API.Edit.self)
-            note(from: edit.before, to: edit.after)
+        if answer.code == -404 { return (nil, after) }
+        if answer.code == -400 {
+            refusal = answer.message
+            return (before, after)
         }
+        let edit = try answer.data(API.Edit.self)
+        return (WantedInstance(edit.before), WantedInstance(edit.after))
     }
+}
 
-    private mutating func note(from before: API.Instance, to after: API.Instance) {
-        func values(of instance: API.Instance) -> [String: JSONTree] {
-            let own = [
-                ("addrs", instance.addrs.tree), ("status", instance.status.tree),
-                ("region", instance.region.tree), ("version", instance.version.tree),
-            ]
-            return Dictionary(
-                own + instance.metadata.entries.map { ("metadata.\($0.name)", $0.value.tree) }
-            ) { $1 }
-        }
-        let (old, new) = (values(of: before), values(of: after))
-        differences = Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }
-            .map { ($0, old[$0].tree, new[$0].tree) }
+extension WantedInstance {
+    fileprivate init(_ instance: API.Instance) {
+        self.init(
+            status: instance.isUp ? .up : .waiting, addresses: instance.addrs,
+            metadata: Dictionary(instance.metadata.entries.map { ($0.name, $0.value) }) { $1 },
+            version: instance.version, region: instance.region)
     }
 }

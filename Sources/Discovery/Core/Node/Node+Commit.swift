@@ -11,6 +11,7 @@ extension Node {
         case check(Health?, isHidden: Bool, news: Health?)
         /// `news`: the same for the machine's record.
         case machine(MachineRecords?, news: Health?)
+        case supersession(isOn: Bool)
         /// An observation has changed that is no condition.
         case liveness
         /// The key of the rule. A review publishes the exclusions and weights of an app together.
@@ -31,10 +32,19 @@ extension Node {
             default: false
             }
         }
+
+        fileprivate var isWrite: Bool { if case .write = self { true } else { false } }
+
+        fileprivate var mayListAgain: Bool {
+            switch self {
+            case .check(_, isHidden: false, _), .supersession(isOn: false): true
+            default: false
+            }
+        }
     }
 
     mutating func commit(_ change: Change, to slot: Slot, in step: inout Step) {
-        if case .check(_, isHidden: false, _) = change, registry[slot].isHidden {
+        if change.mayListAgain, registry[slot].isHidden {
             updateExclusion(ofUnlisted: slot, in: &step)
         }
         let (old, app) = (registry[slot], registry.app(of: slot))
@@ -69,6 +79,7 @@ extension Node {
             (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
             draft.projection.isOut = false
         case .machine(let machine, _): draft.conditions.machine = machine
+        case .supersession(let isOn): draft.conditions.isSuperseded = isOn
         case .liveness: break
         case .weight(let weight): draft.conditions.weight = weight
         case .start(let time): draft.servingSince = time
@@ -95,6 +106,7 @@ extension Node {
             switch change {
             case .liveness: (false, false)
             case .start: (true, false)
+            case .supersession: (false, true)
             case .exclusion, .weight:
                 (new.version != old.version || new.servingSince != old.servingSince, true)
             default: (true, true)
@@ -129,6 +141,9 @@ extension Node {
             {
                 commit(.reissue(for: .health), to: slot, in: &step)
             }
+        case .supersession:
+            publish(app, version: step.version, in: &step)
+            watches.prune(app, &registry)
         case .reissue(let gap):
             cluster.replicate(new.key, toPeersLacking: gap, at: step.now)
             registry.dropViews(app)
@@ -150,6 +165,9 @@ extension Node {
         }
         if old.key.isOfMachine {
             applyMachineRecord(old.key, old.content, new.content, news: change.news, in: &step)
+        }
+        if new.version != old.version || new.isCritical != old.isCritical || change.isWrite {
+            reviewCopies(of: old, new, in: app, in: &step)
         }
     }
 
@@ -195,9 +213,6 @@ extension Node {
         registry.indexIDs(of: slot, from: old.content, to: nil, at: step.wall)
         registry.remove(slot)
         reviews.noteChange(of: slot, in: app, at: step.now)
-        if registry.apps[Int(app)].states.total == 0, !old.key.isOfMachine {
-            emptiedApps.insert(old.key.app, at: step.now)
-        }
         step.journal.retiredBytes += old.byteCount
         leases.end(slot)
         forgetPorts(of: slot)
@@ -208,6 +223,10 @@ extension Node {
         if let cancelled {
             removals.addCancel(
                 old.key, version: cancelled, age: age, isLasting: isLasting, at: step.now)
+        }
+        reviewCopies(of: old, in: app, in: &step)
+        if registry.apps[Int(app)].states.total == 0, !old.key.isOfMachine {
+            emptiedApps.insert(old.key.app, at: step.now)
         }
         publish(app, version: cancelled, in: &step)
         watches.prune(app, &registry)

@@ -69,7 +69,9 @@ extension Node {
         let slots =
             machines.services(of: host, env: env) + machines.records(of: host, env: env)
             + machines.instances(withAlias: name[...], env: env)
-        for slot in Set(slots).sorted() where admits(registry[slot].key.app) {
+        // Only its mirror writes a copy.
+        for slot in Set(slots).sorted()
+        where admits(registry[slot].key.app) && !registry[slot].key.isOfCopy {
             result.instances.append(registry[slot])
         }
     }

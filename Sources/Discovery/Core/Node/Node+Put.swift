@@ -57,6 +57,7 @@ extension Node {
         }
         publish(app, version: record.version, in: &step)
         regrade(slot, in: &step)
+        reviewCopies(of: instance, in: app, in: &step)
         step.log(.added(instance))
         if !step.input.isCatchUp { step.logSlips(of: instance) }
         step.record(

@@ -152,7 +152,7 @@ extension Node {
                 liveness: instance.liveness, state: instance.state,
                 hasShare: registry.apps[Int(app)].hasShare(zone, callers: cluster.zones),
                 isPermanent: leases.isPermanent(slot),
-                isHidden: instance.isHidden,
+                isHidden: instance.isHidden, isSuperseded: instance.isSuperseded,
                 checker: checks.owner(of: slot), orders: instance.orders,
                 machineRecord: instance.conditions.machine?.obstacle?.key,
                 exclusion: instance.exclusion.flatMap(OperatorRule.Subject.init))
@@ -166,6 +166,7 @@ extension Node {
             precondition(
                 conditions.crash == crashes.verdicts[slot]?.evidence
                     && conditions.check?.state ?? .passing == entry?.state ?? .passing
+                    && conditions.isSuperseded == registry.isSuperseded(slot)
                     && conditions.machine
                         == registry.machine(of: registry[slot].key, registry[slot].content),
                 "a condition is not committed")

@@ -112,7 +112,9 @@ extension Node {
         guard let slot = stored ?? registry.find(key) else { return nil }
         if let channel = registration.channel { watchPorts(of: slot, on: channel, at: step.now) }
         if mayDeclare {
-            checks.holdUntilFirstPass(of: slot, except: passed, in: &step)
+            if !succeedsServingCopy(slot) {
+                checks.holdUntilFirstPass(of: slot, except: passed, in: &step)
+            }
             carryOutCheckActions(in: &step)
         }
         if stored == nil, checks.entries.hasHidden {

@@ -25,7 +25,7 @@ extension Step {
             record(.critical, Self.text(ofObstacle: obstacle), of: key, from: news)
         // A rule is one event, however many instances it moves.
         case .drain, .exclusion: break
-        case .liveness, .weight, .start, .version, .redated, .reissue: break
+        case .supersession, .liveness, .weight, .start, .version, .redated, .reissue: break
         }
     }
 

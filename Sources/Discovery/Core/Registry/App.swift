@@ -18,7 +18,8 @@ struct App {
     private(set) var instanceCount = 0
     /// Unlisted instances are in no zone, but only here.
     var unlisted: [InstanceKey: Instance] = [:]
-    /// The states of all instances, unlisted instances included.
+    var providers: ProviderIndex?
+    /// The states of all instances, unlisted instances included, but not of superseded copies.
     var states = StateCounts()
     /// The exclusive or of the `contentHash` of every instance in `zones`.
     private(set) var content: UInt64 = 0

@@ -8,6 +8,8 @@ package struct Conditions: Equatable, Sendable {
     package var check: Health?
     /// The checks have been silent for `remove_after`.
     package var isHidden = false
+    /// The instance is a `MirroredCopy`, and another instance is listed for its provider.
+    package var isSuperseded = false
     package var machine: MachineRecords?
     /// The key of the traffic rule that keeps the instance out: an evacuation of its zone or its
     /// machine, or a split that gives its subset 0 %.
@@ -28,7 +30,7 @@ package struct Conditions: Equatable, Sendable {
         else {
             return false
         }
-        return !isDrained && !isHidden && liveness == .healthy && !awaitsTraffic
+        return !isDrained && !isHidden && !isSuperseded && liveness == .healthy && !awaitsTraffic
     }
 
     /// The evidence to show; nil if there is none. A crash outweighs the results of checks.

@@ -185,6 +185,7 @@ package struct EventReport: Equatable, Sendable {
         package var hasShare = true
         package var isPermanent = false
         package var isHidden = false
+        package var isSuperseded = false
         /// host:port of the node that makes the checks of the instance.
         package var checker: String?
         package var orders = Orders()

@@ -127,7 +127,9 @@ package final class Instance: Sendable {
     package var shapedWeight: ShapedWeight? { details?.conditions.weight }
     /// Whether a record beside the instance keeps it out, which Go nodes know nothing of.
     var isWithdrawn: Bool { isDrained || exclusion != nil }
-    package var isHidden: Bool { details?.conditions.isHidden == true }
+    package var isSuperseded: Bool { details?.conditions.isSuperseded == true }
+    /// Whether the instance is unlisted, for whatever reason.
+    package var isHidden: Bool { details?.conditions.isHidden == true || isSuperseded }
     package var health: Health.State { details?.conditions.health?.state ?? .passing }
     package var isCritical: Bool { health == .critical }
     package var liveness: Liveness { details?.conditions.liveness ?? .healthy }

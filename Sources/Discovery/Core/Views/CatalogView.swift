@@ -4,6 +4,7 @@ package final class CatalogView: Sendable {
         package let key: AppKey
         let zones: [ZoneGroup]
         var schedule: ZoneSchedule?
+        var unlisted: [InstanceKey: Instance] = [:]
 
         package var byteCount: Int { zones.reduce(0) { $0 + $1.byteCount } }
 
@@ -40,6 +41,9 @@ package final class CatalogView: Sendable {
     /// Sorted by appid and env. Each use sorts anew, so the node leaves that to whoever encodes
     /// the view.
     package var apps: [App] { unsorted.sorted { $0.key.isListed(before: $1.key) } }
+
+    /// In no particular order.
+    package var unlistedInstances: [Instance] { unsorted.flatMap(\.unlisted.values) }
 
     /// A hash of the schedules of all apps.
     package var schedulesDigest: UInt64 {

@@ -142,7 +142,8 @@ struct Catalogs {
         let catalog = index.map { catalogs[Int($0)] }
         let apps = (catalog?.apps ?? catalogs.flatMap(\.apps)).map {
             CatalogView.App(
-                key: apps[Int($0)].key, zones: apps[Int($0)].zones, schedule: apps[Int($0)].schedule
+                key: apps[Int($0)].key, zones: apps[Int($0)].zones,
+                schedule: apps[Int($0)].schedule, unlisted: apps[Int($0)].unlisted
             )
         }
         viewCount += 1

@@ -3,8 +3,8 @@ internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// The instances of one source as their importer has written them, without drains and health. They
-/// come from a catalog, so the caller needs no right to other apps.
+/// The instances of one source as their importer has written them, without drains and health, also
+/// the unlisted instances. They come from a catalog, so the caller needs no right to other apps.
 struct ImportedQuery: ResponseEncoder {
     fileprivate let source: ImportedList.Source
     fileprivate let isDigestOnly: Bool
@@ -39,10 +39,21 @@ struct ImportedQuery: ResponseEncoder {
         }
         return try body.respond(from: ImportedList.self, source, of: view) {
             list, body throws(MemoryShortage) in
+            let unlisted = view.unlistedInstances.compactMap(list.own)
+            let digest = unlisted.reduce(list.digest) { $0 ^ ImportedList.digest(of: $1) }
             body.bytes.append(#"{"code":0,"message":"0","ttl":1,"data":{"digest":""#)
-            body.bytes += String(list.digest, radix: 16).utf8
+            body.bytes += String(digest, radix: 16).utf8
             body.bytes.append(#"","instances":["#)
-            if !isDigestOnly { try list.instances.append(to: &body) }
+            if !isDigestOnly {
+                try list.instances.append(to: &body)
+                try body.stream { out, spill throws(MemoryShortage) in
+                    for (index, instance) in unlisted.enumerated() {
+                        if index + list.instances.count > 0 { out.append(",") }
+                        out += ImportedList.json(of: instance)
+                        if out.count >= ResponseBody.smallBytesMax / 2 { try spill(&out) }
+                    }
+                }
+            }
             body.bytes.append("]}}")
             return ResponseHead(status: 200, contentType: ResponseHead.json, code: .outcome(0))
         }
@@ -71,15 +82,16 @@ private struct ImportedList: MaterializedList {
         for change in diff.changes {
             let (old, new) = (own(change.old), own(change.new))
             if old == nil, new == nil { continue }
-            for case let instance? in [old, new] {
-                let texts = Self.names(of: instance.key) + instance.content.unpacked.addrs
-                digest ^= Imports.digest(texts, instance.ownStatus)
-            }
+            for case let instance? in [old, new] { digest ^= Self.digest(of: instance) }
             try instances.set(ListedKey(change.key), to: new.map(Self.json) ?? [], in: memory)
         }
     }
 
-    private func own(_ instance: Instance?) -> Instance? {
+    static func digest(of instance: Instance) -> UInt64 {
+        Imports.digest(names(of: instance.key) + instance.content.addresses, instance.ownStatus)
+    }
+
+    func own(_ instance: Instance?) -> Instance? {
         instance?.content.value(for: Imports.sourceKey) == source.name[...] ? instance : nil
     }
 
@@ -87,13 +99,15 @@ private struct ImportedList: MaterializedList {
         [key.appid, key.zone, key.hostname].map { Array(key.packed[$0.range]) }
     }
 
-    private static func json(of instance: Instance) -> [UInt8] {
+    static func json(of instance: Instance) -> [UInt8] {
         let content = instance.content.unpacked
         var out = Array(#"{"status":\#(instance.ownStatus.rawValue)"#.utf8)
         for (name, text) in zip(["appid", "zone", "hostname"], names(of: instance.key)) {
             out += #","\#(name)":"#.utf8
             out.append(quoted: text.span)
         }
+        out.append(#","version":"#)
+        out.append(quoted: content.version.span)
         out.append(#","addrs":["#)
         for (index, address) in content.addrs.enumerated() {
             if index > 0 { out.append(",") }

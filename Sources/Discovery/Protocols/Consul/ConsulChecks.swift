@@ -176,6 +176,8 @@ struct FixedCheck: Codable {
     var status = Health.State.critical.name
     var notes = ""
     var output = ""
+    /// Only a mirrored copy holds the checks of its machine itself.
+    var isOfMachine: Bool?
 }
 
 extension FixedCheck {

@@ -47,6 +47,17 @@ struct ConsulEntry {
     var hasAgent = false
     /// Whether it is listed under its address, and another machine has registered it.
     var isAway = false
+    var isCopy = false
+
+    /// For lists of checks, which clients join by their node. The other services of that node are
+    /// not affected by the machine of a service that is away. Fabio takes one passing check for a
+    /// healthy service, so a copy has either its machine's failures or its own checks.
+    var listedChecks: [HealthCheck] {
+        guard isCopy else { return checks + (isAway ? machineChecks.map(\.forOneService) : []) }
+        let failing = machineChecks.filter { $0.state == .critical }
+        return failing.isEmpty && !checks.isEmpty
+            ? checks : (failing.isEmpty ? machineChecks : failing).map(\.forOneService)
+    }
 
     var isPassing: Bool { (checks + machineChecks).allSatisfy { $0.state == .passing } }
 }
@@ -67,6 +78,9 @@ extension ConsulEntry {
             (hasAgent, node.meta) = (true, exchange(&service.meta, with: [:]))
         } else {
             checks = HealthCheck.all(of: instance, ConsulChecks(of: instance), service: service)
+            guard instance.key.isOfCopy else { return }
+            (isCopy, machineChecks) = (true, checks.filter(\.isOfMachine))
+            checks.removeAll(where: \.isOfMachine)
         }
     }
 

@@ -13,6 +13,9 @@ struct MachineNames: InstanceNaming {
         if let zone, instance.zone != zone { return nil }
         var names = Array(ExternalIDs(instance.content)?.hosts ?? [])
         if let alias = instance.content.value(for: ExternalIDs.aliasKey) { names.append(alias) }
+        if instance.key.isOfCopy, let node = ConsulRecord.of(instance)?.node {
+            return [node.name]
+        }
         if !instance.isFromConsul { names.append(instance.key.packed[instance.key.hostname.range]) }
         return names.map { String(decoding: $0, as: UTF8.self) }
     }
@@ -65,6 +68,7 @@ extension ConsulList {
             named
             + index.instances(named: name, host).filter {
                 $0.isRegistered(at: host) || $0.content.text(for: ExternalIDs.aliasKey) == name
+                    || ($0.key.isOfCopy && ConsulRecord.of($0)?.node?.name == name)
             }
         let isHere = agent != nil || all.contains { $0.zone == self.zone }
         let zone = isHere ? self.zone : all.first?.zone ?? self.zone

@@ -187,6 +187,12 @@ struct ConsulService {
         hosts = held.content.text(for: ExternalIDs.hostsKey) ?? hosts
     }
 
+    /// No record describes the machine of a mirrored copy, so the copy holds the whole description.
+    mutating func describe(asCopyOn node: ConsulNode) {
+        record.node = node
+        if record.isAddressImplied == true { record.sentAddress = "" }
+    }
+
     private mutating func readWeights(_ object: ConsulObject) throws(Rejection) {
         // Go's client sends the weights of the catalog even if they are zero.
         guard let weights = try object.object("Weights"), object.path.isEmpty || !weights.isEmpty

@@ -18,6 +18,8 @@ struct HealthCheck {
     var timeout = ""
     var createIndex: Int64 = 1
     var modifyIndex: Int64 = 1
+    /// See `FixedCheck`.
+    var isOfMachine = false
 
     var isMaintenance: Bool {
         id == Self.machineMaintenanceID || id.hasPrefix(Self.serviceMaintenancePrefix)
@@ -96,7 +98,7 @@ struct HealthCheck {
         checks += own.fixed.map {
             HealthCheck(
                 id: $0.id, name: $0.name, state: ConsulCheck.state(named: $0.status) ?? .critical,
-                notes: $0.notes, output: $0.output)
+                notes: $0.notes, output: $0.output, isOfMachine: $0.isOfMachine == true)
         }
         if let reason = instance.orders.maintenance {
             checks.append(

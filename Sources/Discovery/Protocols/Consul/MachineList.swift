@@ -117,9 +117,7 @@ extension ConsulList {
 
     fileprivate func item(of entry: ConsulEntry, _ sieve: Sieve) -> [UInt8] {
         guard kind == .state, admits(entry.node) else { return [] }
-        // Clients join checks by their node, and the others on this one are not affected.
-        let checks = entry.checks + (entry.isAway ? entry.machineChecks.map(\.forOneService) : [])
-        return bytes(of: checks, on: entry.node, of: entry.service, sieve)
+        return bytes(of: entry.listedChecks, on: entry.node, of: entry.service, sieve)
     }
 
     fileprivate func item(of row: MachineTable.Row, _ sieve: Sieve) -> [UInt8] {

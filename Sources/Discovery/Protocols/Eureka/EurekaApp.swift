@@ -130,7 +130,7 @@ struct EurekaApp {
 }
 
 extension InstanceKey {
-    fileprivate var id: ArraySlice<UInt8> { packed[hostname.range] }
+    fileprivate var id: ArraySlice<UInt8> { originalHostname }
 }
 
 extension Instance {

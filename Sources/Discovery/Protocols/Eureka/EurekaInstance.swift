@@ -26,7 +26,7 @@ struct EurekaInstance {
     init(_ instance: Instance, for format: EurekaFormat, marksWeight: Bool = false) {
         let facts = InstanceFacts(instance)
         let own = instance.shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
-        (id, app) = (facts.hostname, facts.appid.uppercased())
+        (id, app) = (String(decoding: instance.id, as: UTF8.self), facts.appid.uppercased())
         record = own ?? EurekaRecord(facts, checks: instance.declared.checks, for: format)
         metadata = facts.metadata
         if let weight = instance.shapedWeight?.reduced {

@@ -61,9 +61,9 @@ struct EurekaList: ResponseEncoder, ListForm {
         let apps = EurekaApp.all(of: instances)
         if case .instance(let id) = kind {
             guard let instance = apps.lazy.flatMap(\.instances).first(where: { $0.id == id[...] }),
-                // fargo registers only if its ID is unknown. Its crash would last until a
-                // heartbeat.
-                !(instance.hasCrashed && instance.runs(at: caller))
+                // fargo registers only if its ID is unknown. Its crash, or its mirrored copy,
+                // would last until a heartbeat.
+                !((instance.hasCrashed || instance.key.isOfCopy) && instance.runs(at: caller))
             else { return StatusEncoder().encode(.notFound(), into: &body) }
             let item = EurekaInstance(instance, for: format, marksWeight: true).item(in: format)
             return try write("instance", (item, []), to: &body) { _ in }

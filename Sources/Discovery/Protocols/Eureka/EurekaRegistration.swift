@@ -40,7 +40,7 @@ struct EurekaRegistration {
         try self.init(root.requiredObject("instance", form), app: app)
     }
 
-    private init(_ instance: EurekaField, app: String) throws(Rejection) {
+    init(_ instance: EurekaField, app: String) throws(Rejection) {
         let expected = "the app in the path, \(Message.quote(app.uppercased()))"
         guard try instance.requiredText("app", expected).lowercased() == app else {
             throw instance["app"].wrong(mustBe: expected)
@@ -128,6 +128,22 @@ struct EurekaRegistration {
         throws(Rejection)
         -> InstanceContent
     {
+        let parts = try parts(caller: caller)
+        let ownOverride = old?.content.hasOwnOverride == true ? old?.orders.override : nil
+        let own: [InstanceContent.Entry] = [
+            .init(Declarations.leaseKey, "\(leaseSeconds)s"),
+            Orders.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
+            .init(key: Array(Orders.ownOverrideKey.utf8), value: ownOverride ?? []),
+        ]
+        return try context.content(
+            region: Array(context.node.region.utf8), version: parts.version, addrs: parts.addrs,
+            metadata: parts.metadata + own.filter { !$0.value.isEmpty })
+    }
+
+    /// The content without a lease and an override.
+    func parts(caller: IPAddress?) throws(Rejection) -> (
+        version: [UInt8], addrs: [[UInt8]], metadata: [InstanceContent.Entry]
+    ) {
         guard let host else {
             throw Rejection(
                 Message.wrong(
@@ -135,21 +151,18 @@ struct EurekaRegistration {
                     mustBe: "an IP address, unless hostName is one or a host name"))
         }
         let urls = endpoint.map { [$0] } ?? urls(at: host)
-        let ownOverride = old?.content.hasOwnOverride == true ? old?.orders.override : nil
         let own: [InstanceContent.Entry] = [
-            .init(EurekaRecord.key, json: record), .init(Declarations.leaseKey, "\(leaseSeconds)s"),
+            .init(EurekaRecord.key, json: record),
             .init(EurekaRecord.statusKey, status == .up ? "" : status.rawValue),
             .init(EurekaRecord.dirtyKey, dirtyTime.map { "\($0)" } ?? ""),
-            Orders.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
-            .init(key: Array(Orders.ownOverrideKey.utf8), value: ownOverride ?? []),
         ]
-        return try context.content(
-            region: Array(context.node.region.utf8),
-            version: (metadata["version"] ?? metadata["Version"] ?? "").unicodeScalars.prefix(250)
-                .flatMap(\.utf8),
-            addrs: (urls.isEmpty ? [host] : urls).map { Array($0.utf8) },
-            metadata: metadata(at: host, caller: caller).map { .init($0, $1) }
-                + own.filter { !$0.value.isEmpty })
+        let version = metadata["version"] ?? metadata["Version"] ?? ""
+        return (
+            version.unicodeScalars.prefix(250).flatMap(\.utf8),
+            (urls.isEmpty ? [host] : urls).map { Array($0.utf8) },
+            metadata(at: host, caller: caller).map { .init($0, $1) }
+                + own.filter { !$0.value.isEmpty }
+        )
     }
 
     /// kratos registers each of its endpoints as an instance, and has the scheme only in this key.

@@ -103,6 +103,7 @@ extension API {
         package var critical: Finding?
         package var isPermanent = false
         package var isUnlisted = false
+        package var isSuperseded = false
         package var maintenance: String?
         package var override: String?
         /// The hostname of the machine's record that keeps the instance out.
@@ -126,6 +127,7 @@ extension API {
             member("critical", &critical, .sparse)
             member("permanent", &isPermanent, .sparse)
             member("hidden", &isUnlisted, .sparse)
+            member("superseded", &isSuperseded, .sparse)
             member("maintenance", &maintenance, .sparse)
             member("override", &override, .sparse)
             member("machine", &machine, .sparse)
@@ -210,7 +212,7 @@ extension API.Presence {
             if health.state == .critical { critical = finding } else { warning = finding }
         }
         isPermanent = row.isPermanent
-        isUnlisted = row.isHidden
+        (isUnlisted, isSuperseded) = (row.isHidden, row.isSuperseded)
         maintenance = row.orders.maintenance.map { String(text: $0) }
         override = row.orders.override.map { String(text: $0) }
         machine = row.machineRecord.map { API.Key($0).hostname }

@@ -210,6 +210,7 @@ extension API {
         package var appid = ""
         package var zone = ""
         package var hostname = ""
+        package var version = ""
         package var addrs: [String] = []
         package var metadata = JSONMap<String>.blank
 
@@ -220,6 +221,7 @@ extension API {
             member("appid", &appid)
             member("zone", &zone)
             member("hostname", &hostname)
+            member("version", &version, .optional)
             member("addrs", &addrs)
             member("metadata", &metadata)
         }

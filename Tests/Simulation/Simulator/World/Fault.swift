@@ -79,6 +79,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case lostStores = "lost-stores"
     /// An instance dies with an override of its own, and has a `Successor`.
     case successors
+    /// A `Migrant` and its mirror write at any node.
+    case mirrors
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -93,7 +95,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     static let drawnTogether = allCases.filter {
         ![.startupProtection, .schedules, .releases, .orders, .traffic, .outages].contains($0)
             && ![.slowLinks, .brokenNode, .correctedClock, .thinLinks].contains($0)
-            && ![.oldStores, .lostStores, .successors].contains($0) && !asked.contains($0)
+            && ![.oldStores, .lostStores, .successors, .mirrors].contains($0) && !asked.contains($0)
             && !ofHealth.contains($0)
     }
 
@@ -142,6 +144,7 @@ enum Fault {
     /// The machine of a `Tenant`, or its operator, asks this host.
     case tenant(Int, Tenant.Action, host: Int)
     case successor(Successor.Action, host: Int)
+    case migrant(Migrant.Action, host: Int)
     /// All providers lose their connections.
     case restartProxy
     /// A provider does something now; for scripts.
@@ -258,6 +261,11 @@ struct FaultPlan {
             }
             if isEnded { add(last, .drain(other, provider: provider, length: nil)) }
         case .orders: drawOrders(&random)
+        case .mirrors:
+            for action in Migrant.Action.allCases {
+                let host = Int(random.next() % UInt64(hosts.count))
+                add(random.time(from...until), .migrant(action, host: host))
+            }
         case .successors:
             add(from, .successor(.overrideAndDie, host: host))
             for host in hosts.indices {

@@ -93,6 +93,7 @@ package struct Options: Sendable {
         var orders = SplitMix64(seed: seed, stream: 11)
         if faults.contains(.checks), orders.chance(600) { faults.insert(.orders) }
         if faults.contains(.orders), orders.chance(300) { faults.insert(.successors) }
+        if faults.contains(.orders), orders.chance(400) { faults.insert(.mirrors) }
         // Mostly where the checkers know already that an instance may be out against its client.
         var traffic = SplitMix64(seed: seed, stream: 12)
         let chance = faults.isDisjoint(with: [.checks, .drains]) ? 80 : 300

@@ -5,6 +5,7 @@ extension World {
             [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults)
             + guarantees(options)
             + (options.faults.contains(.thinLinks) ? [BatchChecker(), PacingChecker()] : [])
+            + (options.faults.contains(.mirrors) ? [CopyChecker()] : [])
             + (options.faults.contains(.stores) ? [StoreChecker()] : [])
             + (options.faults.contains(.traffic) ? [TrafficChecker(), ShapingChecker()] : [])
             + (options.faults.isDisjoint(with: OvertakingChecker.unjudged)

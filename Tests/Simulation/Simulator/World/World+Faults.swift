@@ -57,6 +57,7 @@ extension World {
         case .steer(let host, let request): steer(request, askedBy: hosts[host])
         case .tenant(let index, let action, let host):
             carryOut(action, of: Tenant(index, options), at: hosts[host])
+        case .migrant(let action, let host): carryOut(action, at: hosts[host])
         case .successor(let action, let host): carryOut(action, at: hosts[host])
         case .restartProxy: for index in providers.indices { hangUp(index) }
         case .act(let provider, let action): act(provider, action)

@@ -7,8 +7,8 @@ internal import Synchronization
 /// node in use, and keeps calls away from nodes that fail. Each node has a thread, so one that
 /// hangs delays nothing.
 final class LagWatch: Sendable {
-    /// A node, and the pods there without failover.
-    typealias Lagging = (node: Endpoint, pods: ImportedPods)
+    /// A node, and the instances there without failover.
+    typealias Lagging = (node: Endpoint, target: ImportedInstances)
 
     private struct State {
         var expected: UInt64?
@@ -21,10 +21,12 @@ final class LagWatch: Sendable {
     private let state = Mutex(State())
 
     /// Runs until the process ends.
-    init(_ pods: ImportedPods) throws(CommandFailure) {
-        for node in pods.registry.nodes where pods.registry.nodes.count > 1 {
-            let there = try pods.at(node)
-            DispatchQueue(label: "discovery.lag").async { self.follow(node, there, pods.registry) }
+    init(_ target: ImportedInstances) throws(CommandFailure) {
+        for node in target.registry.nodes where target.registry.nodes.count > 1 {
+            let there = try target.at(node)
+            DispatchQueue(label: "discovery.lag").async {
+                self.follow(node, there, target.registry)
+            }
         }
     }
 
@@ -35,19 +37,20 @@ final class LagWatch: Sendable {
     }
 
     /// A node that is catching up does not show the same wrong digest twice.
-    private func follow(_ node: Endpoint, _ pods: ImportedPods, _ shared: RegistryConnection) {
+    private func follow(_ node: Endpoint, _ target: ImportedInstances, _ shared: RegistryConnection)
+    {
         var wrong: UInt64?
         while true {
             sleep(Self.intervalSeconds)
             var (digest, hasFailed) = (UInt64?.none, false)
-            do { digest = try pods.digest(partial: true) } catch { hasFailed = true }
+            do { digest = try target.digest(partial: true) } catch { hasFailed = true }
             shared.setAvoided(hasFailed, node)
             state.withLock { state in
                 let last = exchange(&wrong, with: digest == state.expected ? nil : digest)
                 if wrong == nil || wrong != last {
                     state.lagging.removeAll { $0.node == node }
                 } else if !state.lagging.contains(where: { $0.node == node }) {
-                    state.lagging.append((node, pods))
+                    state.lagging.append((node, target))
                 }
             }
         }

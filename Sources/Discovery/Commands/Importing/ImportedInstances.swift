@@ -5,9 +5,9 @@ internal import Dispatch
 internal import Synchronization
 
 /// The instances of one importer at the nodes.
-struct ImportedPods: Sendable {
+struct ImportedInstances: Sendable {
     /// A write that a node has answered.
-    typealias Written = (write: PodWrite, refusal: PodWrite.Refusal?)
+    typealias Written = (write: ImportWrite, refusal: ImportWrite.Refusal?)
 
     let registry: RegistryConnection
     let env: String
@@ -19,19 +19,19 @@ struct ImportedPods: Sendable {
     private static let callSeconds = 5
 
     /// The same instances at one node, without failover.
-    func at(_ node: Endpoint) throws(CommandFailure) -> ImportedPods {
-        ImportedPods(registry: try RegistryConnection([node]), env: env, source: source)
+    func at(_ node: Endpoint) throws(CommandFailure) -> ImportedInstances {
+        ImportedInstances(registry: try RegistryConnection([node]), env: env, source: source)
     }
 
     /// Nil while no node gives lists, as after an empty start. `partial`: such a node gives what it
     /// has so far.
-    func read(partial: Bool = false) throws(CommandFailure) -> [Pod.Key: Pod]? {
+    func read(partial: Bool = false) throws(CommandFailure) -> [ImportKey: WantedInstance]? {
         let seconds = partial ? Self.callSeconds : 30
         guard let data = try get([("partial", "\(partial)")], seconds: seconds) else { return nil }
-        let pods = data.instances.lazy.map {
-            (Pod.Key(app: $0.appid, zone: $0.zone, hostname: $0.hostname), Pod($0))
+        let all = data.instances.lazy.map {
+            (ImportKey(app: $0.appid, zone: $0.zone, hostname: $0.hostname), WantedInstance($0))
         }
-        return Dictionary(pods) { $1 }
+        return Dictionary(all) { $1 }
     }
 
     /// Nil as for `read`.
@@ -46,19 +46,20 @@ struct ImportedPods: Sendable {
         return answer.code == -500 ? nil : try answer.data(API.Imported.self)
     }
 
-    /// Pods that take traffic go first, so that no app is empty in between. Throws if no node
+    /// Instances that take traffic go first, so that no app is empty in between. Throws if no node
     /// answers a write, which may or may not have taken effect. Before that, `note` gets every
     /// answered write, on the caller's thread.
-    func write(_ writes: [PodWrite], note: (Written) -> Void) throws(CommandFailure) {
+    func write(_ writes: [ImportWrite], note: (Written) -> Void) throws(CommandFailure) {
         try writeAtOnce(writes.filter { $0.result?.status == .up }, note)
         try writeAtOnce(writes.filter { $0.result?.status != .up }, note)
     }
 
-    private func writeAtOnce(_ writes: [PodWrite], _ note: (Written) -> Void) throws(CommandFailure)
+    private func writeAtOnce(_ writes: [ImportWrite], _ note: (Written) -> Void)
+        throws(CommandFailure)
     {
         let state = Mutex((waiting: writes, written: [Written](), failure: CommandFailure?.none))
-        // An ACL refuses all pods of an app alike, and they must not hold up the others.
-        let forbidden = Mutex<[String: PodWrite.Refusal]>([:])
+        // An ACL refuses all instances of an app alike, and they must not hold up the others.
+        let forbidden = Mutex<[String: ImportWrite.Refusal]>([:])
         let group = DispatchGroup()
         for _ in 0..<min(writes.count, Self.writesAtOnce) {
             // The global queue would run only as many blocked calls as there are cores.
@@ -83,7 +84,7 @@ struct ImportedPods: Sendable {
         if let failure { throw failure }
     }
 
-    private func send(_ write: PodWrite) throws(CommandFailure) -> PodWrite.Refusal? {
+    private func send(_ write: ImportWrite) throws(CommandFailure) -> ImportWrite.Refusal? {
         let key = write.key
         var fields = [
             ("env", env), ("appid", key.app), ("zone", key.zone), ("hostname", key.hostname),
@@ -91,24 +92,35 @@ struct ImportedPods: Sendable {
         let route: Route
         switch write {
         case .cancel: route = .cancel
-        case .register(_, let pod):
+        case .register(_, let instance):
             route = .register
             // With leases, a dead importer would put all other apps under self-preservation.
             let entries =
                 [(Declarations.leaseKey, Declarations.permanent), (Imports.sourceKey, source)]
-                + pod.metadata.sorted(by: <).map { ($0.key, $0.value) }
+                + instance.metadata.sorted(by: <).map { ($0.key, $0.value) }
             let metadata = JSONMap(entries).tree
-            fields += [("status", "\(pod.status.rawValue)"), ("metadata", metadata.json)]
-            fields += pod.addresses.map { ("addrs", $0) }
+            fields += [("status", "\(instance.status.rawValue)"), ("metadata", metadata.json)]
+            fields += [("version", instance.version)] + instance.addresses.map { ("addrs", $0) }
         }
         do {
             let answer = try registry.ask(route, fields, seconds: Self.callSeconds)
             if [0, -404].contains(answer.code) { return nil }
             return .init(code: answer.code, message: answer.message)
         } catch {
-            // One pod that is too large for a request must not stop the others.
+            // One instance that is too large for a request must not stop the others.
             guard case .refused(let code, let message) = error else { throw error }
             return .init(code: code, message: message)
         }
+    }
+}
+
+extension WantedInstance {
+    /// Without the entries that every write of an importer adds.
+    init(_ held: API.ImportedInstance) {
+        let added = [Declarations.leaseKey, Imports.sourceKey]
+        let own = held.metadata.entries.filter { !added.contains($0.name) }
+        self.init(
+            status: held.status == 1 ? .up : .waiting, addresses: held.addrs,
+            metadata: Dictionary(own.map { ($0.name, $0.value) }) { $1 }, version: held.version)
     }
 }

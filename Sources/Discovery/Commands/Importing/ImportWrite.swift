@@ -1,7 +1,7 @@
 /// One request of an importer to a node.
-enum PodWrite {
-    case register(Pod.Key, Pod)
-    case cancel(Pod.Key)
+enum ImportWrite {
+    case register(ImportKey, WantedInstance)
+    case cancel(ImportKey)
 
     struct Refusal {
         /// A node's code is negative, and an HTTP status positive.
@@ -13,12 +13,12 @@ enum PodWrite {
         var failure: CommandFailure { .refused(code: code, message: message) }
     }
 
-    var key: Pod.Key {
+    var key: ImportKey {
         switch self {
         case .register(let key, _), .cancel(let key): key
         }
     }
 
     /// What the registry has after this write.
-    var result: Pod? { if case .register(_, let pod) = self { pod } else { nil } }
+    var result: WantedInstance? { if case .register(_, let new) = self { new } else { nil } }
 }

@@ -3,25 +3,25 @@ internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
 
-/// Keeps the registry in step with Kubernetes, in rounds: read the registry, list, then watch.
+/// Keeps the registry in step with a source, in rounds: read the registry, list, then follow.
 ///
 /// Every failure but a backfill's ends the round. So each write follows from a complete, fresh list
-/// or an event, and an importer that is cut off neither removes a live pod nor revives a dead one.
-struct Importer {
-    let api: KubernetesAPI
-    let pods: ImportedPods
-    let naming: PodNaming
+/// or a change, and an importer that is cut off neither removes a live instance nor revives a dead
+/// one.
+struct Importer<Source: InstanceSource> {
+    var source: Source
+    let target: ImportedInstances
     let lag: LagWatch
     let metrics: ImportMetrics
-    var reconciler: Reconciler
-    var review = ImportReview()
+    var reconciler: Reconciler<Source.Claim>
+    var isKeeping = false
     var log = ImportLog()
     var backoff = Backoff()
 
-    private static let roundLength = 5 * TimeSpan.minute
-    /// How often the node's digest is compared, which finds lost writes and a healed partition.
-    private static let checkInterval = 2 * TimeSpan.second
-    private static let backfillTime = 750 * TimeSpan.millisecond
+    private static var roundLength: TimeSpan { 5 * TimeSpan.minute }
+    /// How often the node's digest is compared, which finds lost writes and the end of a partition.
+    private static var checkInterval: TimeSpan { 2 * TimeSpan.second }
+    private static var backfillTime: TimeSpan { 750 * TimeSpan.millisecond }
 
     private var now: Instant { Clocks.now.monotonic }
 
@@ -41,16 +41,21 @@ struct Importer {
     private mutating func round() throws(CommandFailure) {
         defer { reconciler.endRound() }
         // The digest has the shorter time-out, so it finds a node that responds.
-        reconciler.beginRound(from: try pods.digest() == nil ? nil : try pods.read())
+        reconciler.beginRound(from: try target.digest() == nil ? nil : try target.read())
         let began = now
-        review = ImportReview()
-        let version = try api.list { apply($0, isDeleted: false) }
+        try source.list(heldApps: reconciler.registeredApps) {
+            reconciler.apply($0, at: Clocks.now.monotonic)
+        }
         reconciler.finishList(at: now)
-        reportProblems()
+        if reconciler.conflicts.isRepeating {
+            log.reportOnce(
+                "something keeps undoing the writes of \(target.source): " + source.adviceOnConflicts
+            )
+        }
         // However often the nodes differ, lists take no more than a fifth of the time.
         let earliestEnd = now + max(Self.checkInterval, 4 * (now - began))
         var (nextCheck, end) = (earliestEnd, now + Self.roundLength)
-        var (watch, heard) = (try api.watch(from: version), now)
+        var (heard, counted) = (now, now)
         while true {
             // The list's cancels are due before `earliestEnd`, so a turn that begins later has sent
             // them. Only such a turn may end the round, however long the writes take.
@@ -58,16 +63,21 @@ struct Importer {
             if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
             if end <= turn { return }
             if nextCheck <= turn {
+                // A source that has hung for a while has not been responding.
+                let time = min(turn - exchange(&counted, with: turn), 2 * Self.checkInterval)
+                reconciler.countDown(by: time, at: turn) { [source] in source.covers($0) }
                 if let lagging = lag.takeLagging() { serve(lagging) }
                 // A node that begins to give lists ends the round too, so that they are compared.
                 let expected = reconciler.knowsRegistry ? reconciler.digest : nil
-                guard try pods.digest() == expected else { return }
+                guard try target.digest() == expected else { return }
                 nextCheck = now + Self.checkInterval
                 noteProgress()
             }
             let wait = min(nextCheck, reconciler.nextDue ?? .max) - now
             do {
-                switch try watch.read(within: wait, { apply($0, isDeleted: $1) }) {
+                switch try source.follow(
+                    within: wait, { reconciler.apply($0, at: Clocks.now.monotonic) })
+                {
                 case .heard: heard = now
                 case .nothing: break
                 case .needsList: end = turn
@@ -80,14 +90,14 @@ struct Importer {
         }
     }
 
-    /// A node that gives lists gets the next round. One that does not yet must have the pods before
-    /// its consumers ask, but its lists are incomplete, so it is only backfilled.
+    /// A node that gives lists gets the next round. One that does not yet must have the instances
+    /// before its consumers ask, but its lists are incomplete, so it is only backfilled.
     private mutating func serve(_ lagging: LagWatch.Lagging) {
         do {
-            if try lagging.pods.digest() == nil {
+            if try lagging.target.digest() == nil {
                 try backfill(lagging)
             } else {
-                pods.registry.prefer(lagging.node)
+                target.registry.prefer(lagging.node)
             }
         } catch {
             log.reportOnce("\(error)")
@@ -97,26 +107,17 @@ struct Importer {
     /// Events wait meanwhile, so that no write here is later than a newer one elsewhere. What does
     /// not fit into `backfillTime` follows when the node is next found lagging.
     private mutating func backfill(_ lagging: LagWatch.Lagging) throws(CommandFailure) {
-        guard let held = try lagging.pods.read(partial: true) else { return }
+        guard let held = try lagging.target.read(partial: true) else { return }
         var writes = reconciler.backfill(for: held)[...]
         let end = now + Self.backfillTime
         while !writes.isEmpty, now < end {
-            let batch = Array(writes.prefix(ImportedPods.writesAtOnce))
+            let batch = Array(writes.prefix(ImportedInstances.writesAtOnce))
             writes.removeFirst(batch.count)
-            try lagging.pods.write(batch) { write, refusal in
+            try lagging.target.write(batch) { write, refusal in
                 guard let refusal else { return }
-                log.reportOnce("\(write.key.app): \(refusal.failure) (at \(lagging.node))")
+                log.reportOnce("\(Self.text(of: refusal, to: write)) (at \(lagging.node))")
             }
         }
-    }
-
-    private mutating func reportProblems() {
-        if reconciler.conflicts.isRepeating {
-            log.reportOnce(
-                "something keeps undoing the writes of \(pods.source): make sure that no other "
-                    + "importer has this --cluster for the same namespaces")
-        }
-        if pods.env == naming.otherEnv { review.unusedFlags(naming).forEach { log.reportOnce($0) } }
     }
 
     private mutating func noteProgress() {
@@ -124,42 +125,35 @@ struct Importer {
         log.noteSuccess()
     }
 
-    private mutating func apply(_ object: JSONTree, isDeleted: Bool) {
-        var slice = EndpointSlice(object, naming)
-        if isDeleted { slice.members = [] }
-        if let problem = review.add(slice, naming, env: pods.env) { log.reportOnce(problem) }
-        if naming.env(for: slice.namespace) != pods.env {
-            slice.members = []
-        } else if let problem = slice.problem {
-            log.reportOnce(problem)
-        }
-        reconciler.apply(slice, at: now)
-    }
-
-    /// Returns after how long a new round is due for refused pods; nil if there are none.
+    /// Returns after how long a new round is due for refused instances; nil if there are none.
     private mutating func write(heard: Instant) throws(CommandFailure) -> TimeSpan? {
+        for problem in source.takeProblems() { log.reportOnce(problem) }
         var retry: TimeSpan?
-        // No events are read meanwhile, so no pod's grace may run out.
+        // No events are read meanwhile, so no instance's grace may run out.
         let began = now
         var writes = reconciler.takeWrites(at: began)
         while !writes.isEmpty {
-            try pods.write(exchange(&writes, with: [])) { write, refusal in
+            try target.write(exchange(&writes, with: [])) { write, refusal in
                 if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
                 guard let refusal else { return }
-                log.reportOnce("\(write.key.app): \(refusal.failure)")
+                log.reportOnce(Self.text(of: refusal, to: write))
                 let pause = refusal.isTemporary ? Self.checkInterval : TimeSpan.minute
                 retry = min(retry ?? .max, pause)
             }
             if writes.isEmpty { writes = reconciler.takeWrites(at: began) }
         }
-        if reconciler.keptCount > 0 {
-            log.reportOnce(
-                "no Service has the label \(EndpointSlice.label), so \(reconciler.keptCount) pods "
-                    + "stay registered. Check the cluster and the namespace, or give "
-                    + "--allow-mass-cancel")
+        let kept = reconciler.keptCount
+        if !exchange(&isKeeping, with: kept > 0), kept > 0 {
+            CommandOutput.note(source.explanation(ofKept: kept))
         }
         lag.expect(reconciler.digest)
-        metrics.update(reconciler, of: pods.env, heard: heard)
+        metrics.update(reconciler, of: target.env, heard: heard)
         return retry
+    }
+
+    /// An ACL refuses all instances of an app alike.
+    private static func text(of refusal: ImportWrite.Refusal, to write: ImportWrite) -> String {
+        let title = refusal.code == -403 ? write.key.app : Source.Claim.title(of: write.key)
+        return "\(title): \(refusal.failure)"
     }
 }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import DiscoveryCommands
 
-@Suite(.onOwnThread) struct ImportedPodsTests {
+@Suite(.onOwnThread) struct ImportedInstancesTests {
     /// The guard against mass cancels protects only pods that are known to be registered.
     @Test func `the writes that a node answers before it fails are noted`() throws {
         let (descriptor, port) = try LoopbackSocket.listen(blocks: true)
@@ -18,12 +18,12 @@ import Testing
                 while caller.receiveSome() != nil {}
             }
         }
-        let pods = ImportedPods(
+        let pods = ImportedInstances(
             registry: try RegistryConnection([Endpoint(host: "127.0.0.1", port: port)]),
             env: "dev", source: "kubernetes/east")
         let slice = try ImportRig.slice(
             SliceText.slice("s", (0..<3).map { SliceText.pod("p\($0)") }))
-        let writes = slice.members.map { PodWrite.register($0, Pod(merging: [$1])) }
+        let writes = slice.members.map { ImportWrite.register($0, WantedInstance(merging: [$1])) }
         var doneCount = 0
         #expect(throws: CommandFailure.self) {
             try pods.write(writes) { if $0.refusal == nil { doneCount += 1 } }

@@ -1,0 +1,41 @@
+internal import DiscoveryShared
+
+extension ImportedInstances {
+    /// Asks every node, because an instance that only one side of a partition has would return for
+    /// good.
+    static func prune(
+        _ all: [ImportedInstances], where isChosen: (ImportKey) -> Bool = { _ in true }
+    ) throws(CommandFailure) {
+        var (found, cancelled) = (Set<ImportKey>(), Set<ImportKey>())
+        var failure: CommandFailure?
+        for (target, node) in all.flatMap({ target in target.registry.nodes.map { (target, $0) } })
+        {
+            do throws(CommandFailure) {
+                let there = try target.at(node)
+                guard let held = try there.read()?.keys.filter(isChosen) else {
+                    throw .refused(
+                        code: -500, message: "the node has just started; try again in a minute")
+                }
+                found.formUnion(held)
+                var refusals: [ImportWrite.Refusal] = []
+                try there.write(held.map(ImportWrite.cancel)) { write, refusal in
+                    if let refusal { refusals.append(refusal) } else { cancelled.insert(write.key) }
+                }
+                if let refusal = refusals.first { throw refusal.failure }
+            } catch {
+                // The last failure is told as the command ends.
+                failure?.tell()
+                failure = error
+                if case .refused(let code, let message) = error {
+                    failure = .refused(code: code, message: "\(message) (at \(node))")
+                }
+            }
+        }
+        if found.isEmpty {
+            let envs = all.map(\.env).joined(separator: " or ")
+            throw failure ?? .nothing("env \(envs) has no instance of \(all[0].source)")
+        }
+        try CommandOutput.write(line: "deregistered \(cancelled.count) of \(found.count) instances")
+        if let failure { throw failure }
+    }
+}

@@ -1,0 +1,115 @@
+internal import DiscoveryConsul
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryWire
+
+/// The reads of one data centre of Consul. All go to its leader, so none is stale.
+struct ConsulAPI: Sendable {
+    /// What the token sees of one service.
+    struct Listing {
+        var index: Int64
+        var copies: [CopyRules.Copy] = []
+        var machines: Set<String> = []
+        var problems: [String] = []
+        /// Whether Consul lists no instance, not even one that cannot be mirrored.
+        var isEmpty = true
+        /// Why there may be more instances.
+        var obstacle: String?
+    }
+
+    let server: SourceServer
+    let datacenter: String
+
+    static let denial = "the token may not read all of its instances"
+    /// No machine has this metadata, so the response has only its index.
+    private static let nothing = [("node-meta", "discovery-mirror:none")]
+
+    /// The data centre of the agent, which comes first in its list.
+    static func ownDatacenter(of server: SourceServer) throws(CommandFailure) -> String {
+        let all = try server.tree(of: try server.get("/v1/catalog/datacenters"))
+        guard let first = all.items.first?.textIfAny else {
+            throw server.failure("the response is no list of data centres; check the URL")
+        }
+        return first
+    }
+
+    func get(_ path: String, _ query: Fields = [], seconds: Int = 30) throws(CommandFailure)
+        -> SourceServer.Response
+    {
+        let query = FormText.join([("dc", datacenter), ("leader", "")] + query)
+        let response = try server.get("/v1/\(path)?\(query)", seconds: seconds)
+        if response.reply.header("X-Consul-KnownLeader") == "false", response.status == 200 {
+            throw server.failure("the cluster has no leader")
+        }
+        return response
+    }
+
+    func index(of response: SourceServer.Response) throws(CommandFailure) -> Int64 {
+        guard response.status == 200 else { throw server.failure(of: response) }
+        guard let index = response.reply.header("X-Consul-Index").flatMap({ Int64($0) }) else {
+            throw server.failure("a response lacks the header X-Consul-Index; check the URL")
+        }
+        return index
+    }
+
+    /// In lower case, because Consul ignores case. The servers themselves are left out.
+    func serviceNames() throws(CommandFailure) -> Set<String> {
+        guard let all = try server.tree(of: try get("catalog/services")).membersIfAny else {
+            throw server.failure("the response is no list of services; check the URL")
+        }
+        return Set(all.map { $0.name.lowercased() }).subtracting(["consul"])
+    }
+
+    /// Nil if the service is still as `last` has it. New rights change no index.
+    func read(_ service: String, after last: Listing?, _ rules: CopyRules) throws(CommandFailure)
+        -> Listing?
+    {
+        let name = FormText.join([("", service)]).dropFirst().replacing("+", with: "%20")
+        if let last, last.obstacle == nil,
+            case let probe = try get("health/service/\(name)", Self.nothing),
+            probe.status == 200, try index(of: probe) == last.index
+        {
+            return nil
+        }
+        let response = try get("health/service/\(name)")
+        if (300..<500).contains(response.status), ![401, 408, 429].contains(response.status) {
+            return Listing(index: 0, obstacle: "Consul responds with status \(response.status)")
+        }
+        var listing = Listing(index: try index(of: response))
+        if listing.index < last?.index ?? 0 { throw server.failure("its index has gone back") }
+        guard let entries = try server.tree(of: response).itemsIfAny else {
+            throw server.failure("the response is no list of instances; check the URL")
+        }
+        for entry in entries { add(entry, to: &listing, rules) }
+        // Consul filters silently before 1.11, and for the anonymous token. An agent does not.
+        let isFiltered = response.reply.header("X-Consul-Results-Filtered-By-ACLs") == "true"
+        let isDenied = entries.isEmpty ? try isDenied(name) : false
+        if isFiltered || isDenied { listing.obstacle = Self.denial }
+        return listing
+    }
+
+    private func isDenied(_ name: some StringProtocol) throws(CommandFailure) -> Bool {
+        let response = try server.get("/v1/agent/health/service/name/\(name)")
+        // Statuses 429 and 503 are the health of the agent's own instances.
+        guard [200, 403, 404, 429, 503].contains(response.status) else {
+            throw server.failure(of: response)
+        }
+        return response.status == 403
+    }
+
+    private func add(_ entry: JSONTree, to listing: inout Listing, _ rules: CopyRules) {
+        let (service, machine) = (entry["Service"], entry["Node"]["Node"].text)
+        listing.isEmpty = false
+        listing.machines.insert(machine)
+        guard service["Kind"].text.isEmpty else {
+            let problem = "\(service["Service"].text) is not mirrored: it is part of a service mesh"
+            if !listing.problems.contains(problem) { listing.problems.append(problem) }
+            return
+        }
+        let copy = rules.copy(
+            "\(service["Service"].text) \(service["ID"].text) on \(machine)",
+            problems: &listing.problems
+        ) { () throws(Rejection) in try ConsulCopy.record(of: entry) }
+        if let copy { listing.copies.append(copy) }
+    }
+}

@@ -1,0 +1,168 @@
+internal import DiscoveryCore
+internal import DiscoveryShared
+internal import DiscoveryWire
+internal import Dispatch
+internal import Synchronization
+
+/// The services of a Consul. Consul does not say which service has changed, so a sweep asks each
+/// service for its index, and reads those whose index is new. Changes of health overtake a sweep.
+///
+/// An instance counts as removed if it was in one read and not in the next, with no failure between
+/// the two. After a failure, Consul may be another one that has started without data.
+struct ConsulSource: MirrorSource {
+    typealias Claim = WantedInstance
+
+    private typealias Listing = ConsulAPI.Listing
+
+    private static let readsAtOnce = 8
+    private static let sliceSize = 64
+    /// Finds what wakes no blocking query: a machine's new address, or a token's new rights.
+    private static let sweepInterval = 30 * TimeSpan.second
+
+    private let rules: CopyRules
+    private let api: ConsulAPI
+    /// Nil for a single list.
+    private let watch: ConsulWatch?
+    /// By the name in lower case. A service with an obstacle has all that was last seen of it.
+    private var services: [String: Listing] = [:]
+    private var problems: [String] = []
+    private var urgent: Set<String> = []
+    /// The rest of the present sweep, the next service last.
+    private var sweep: [String] = []
+    private var sweepTimes = (start: Instant.longAgo, end: Instant.longAgo)
+    private var hasCatalogChanged = false
+
+    private var now: Instant { Clocks.now.monotonic }
+
+    init(_ api: ConsulAPI, _ rules: CopyRules, isFollowing: Bool) {
+        (self.api, self.rules, watch) = (api, rules, isFollowing ? ConsulWatch(api) : nil)
+    }
+
+    func covers(_ app: String) -> Bool {
+        rules.selects(app) && services[app.lowercased()]?.obstacle == nil
+    }
+
+    var unreadableCount: Int { services.values.count { $0.obstacle != nil } }
+
+    mutating func takeProblems() -> [String] { exchange(&problems, with: []) }
+
+    mutating func list(heldApps: Set<String>, _ take: (Part) -> Void) throws(CommandFailure) {
+        // The list is fresh, so an earlier failure only makes the last reads useless.
+        if takeNews(within: .zero) != nil { forget() }
+        do throws(CommandFailure) {
+            problems = []
+            try beginSweep(with: heldApps.map { $0.lowercased() })
+            while !sweep.isEmpty { for part in try readSlice(yieldsAll: true) { take(part) } }
+        } catch {
+            forget()
+            throw error
+        }
+    }
+
+    mutating func follow(within time: TimeSpan, _ take: (Part) -> Void) throws(CommandFailure)
+        -> SourceNews
+    {
+        do throws(CommandFailure) {
+            let isIdle = sweep.isEmpty && urgent.isEmpty
+            if let failure = takeNews(within: isIdle ? min(time, nextSweep - now) : .zero) {
+                throw failure
+            }
+            if sweep.isEmpty, nextSweep <= now {
+                try beginSweep()
+            } else if sweep.isEmpty, urgent.isEmpty {
+                return .nothing
+            }
+            for part in try readSlice(yieldsAll: false) { take(part) }
+            return .heard
+        } catch {
+            forget()
+            throw error
+        }
+    }
+
+    /// However busy Consul is, sweeps take at most half of the time.
+    private var nextSweep: Instant {
+        let length = sweepTimes.end - sweepTimes.start
+        return sweepTimes.end + max(length, hasCatalogChanged ? .zero : Self.sweepInterval)
+    }
+
+    private mutating func forget() { (services, sweep, urgent) = ([:], [], []) }
+
+    /// Returns the failure of a blocking query.
+    private mutating func takeNews(within time: TimeSpan) -> CommandFailure? {
+        guard let news = watch?.take(within: time) else { return nil }
+        hasCatalogChanged = hasCatalogChanged || news.hasCatalogChanged
+        urgent.formUnion(news.services.filter { rules.selects($0) && $0 != "consul" })
+        if !news.machines.isEmpty {
+            urgent.formUnion(services.filter { !$1.machines.isDisjoint(with: news.machines) }.keys)
+        }
+        return news.failure
+    }
+
+    /// Services that have come or gone are read first.
+    private mutating func beginSweep(with others: [String] = []) throws(CommandFailure) {
+        (hasCatalogChanged, sweepTimes) = (false, (now, now))
+        let listed = try api.serviceNames()
+        problems += rules.problems(among: listed)
+        let all = listed.union(services.keys).union(others).filter(rules.selects)
+        let usual = all.filter { listed.contains($0) && services[$0] != nil }
+        sweep = Array(usual) + all.subtracting(usual)
+    }
+
+    /// `yieldsAll`: also the services that have not changed.
+    private mutating func readSlice(yieldsAll: Bool) throws(CommandFailure) -> [Part] {
+        let isOfSweep = !sweep.isEmpty
+        let names = Set(urgent.prefix(Self.sliceSize) + sweep.suffix(Self.sliceSize))
+        urgent.subtract(names)
+        sweep.removeLast(min(sweep.count, Self.sliceSize))
+        var read = try read(Array(names))
+        // The catalog shows a service even to a token that may read none of its machines.
+        let emptied = read.filter { $1.isEmpty && $1.obstacle == nil }.keys
+        for name in emptied.isEmpty ? [] : try api.serviceNames().intersection(emptied) {
+            read[name]?.obstacle = ConsulAPI.denial
+        }
+        if let failure = takeNews(within: .zero) { throw failure }
+        if isOfSweep { sweepTimes.end = now }
+        return names.compactMap { name in
+            if let listing = read[name] { return replace(name, by: listing) }
+            return yieldsAll ? Part(name: name, members: services[name]?.copies ?? []) : nil
+        }
+    }
+
+    private mutating func replace(_ name: String, by new: Listing) -> Part {
+        var new = new
+        let listed = Set(new.copies.map(\.key))
+        var absent = services[name]?.copies.filter { !listed.contains($0.key) } ?? []
+        problems += exchange(&new.problems, with: [])
+        if let obstacle = new.obstacle {
+            problems.append("\(name) cannot be read, so its copies stay: \(obstacle)")
+            new.copies += exchange(&absent, with: [])
+            new.index = max(new.index, services[name]?.index ?? 0)
+        }
+        services[name] = new.isEmpty && new.obstacle == nil ? nil : new
+        return Part(name: name, members: new.copies, removed: absent.map(\.key))
+    }
+
+    /// The services that have changed.
+    private func read(_ names: [String]) throws(CommandFailure) -> [String: Listing] {
+        let state = Mutex(
+            (waiting: names, read: [String: Listing](), failure: CommandFailure?.none))
+        let group = DispatchGroup()
+        for _ in 0..<min(names.count, Self.readsAtOnce) {
+            DispatchQueue(label: "discovery.mirror").async(group: group) { [api, rules, services] in
+                do throws(CommandFailure) {
+                    while let name = state.withLock({ $0.waiting.popLast() }) {
+                        let listing = try api.read(name, after: services[name], rules)
+                        state.withLock { $0.read[name] = listing }
+                    }
+                } catch {
+                    state.withLock { ($0.waiting, $0.failure) = ([], error) }
+                }
+            }
+        }
+        group.wait()
+        let (_, read, failure) = state.withLock { $0 }
+        if let failure { throw failure }
+        return read
+    }
+}

@@ -1,0 +1,127 @@
+internal import DiscoveryCore
+internal import DiscoveryEureka
+internal import DiscoveryShared
+internal import DiscoveryWire
+import Glibc
+
+/// The apps of a Eureka. The instances always come from the whole list. The delta tells when to
+/// read that list, and which instances were removed: a restarted server lacks them without a trace.
+struct EurekaSource: MirrorSource {
+    typealias Claim = WantedInstance
+
+    private struct Delta {
+        let body: [UInt8]
+        /// That of the whole list. The server caches the two responses apart.
+        let hash: String
+        /// The instances whose last action is their removal.
+        let removed: [ImportKey]
+    }
+
+    private static let deltaInterval = TimeSpan.second
+    /// For a server whose deltas are turned off.
+    private static let listInterval = 5 * TimeSpan.second
+
+    let unreadableCount = 0
+    private let rules: CopyRules
+    private let server: SourceServer
+    private var problems: [String] = []
+    private var delta: Delta?
+    /// Nil after a failure.
+    private var listed: (hash: String, keys: Set<ImportKey>)?
+    private var nextRead = Instant.longAgo
+
+    private var now: Instant { Clocks.now.monotonic }
+
+    init(_ server: SourceServer, _ rules: CopyRules) { (self.server, self.rules) = (server, rules) }
+
+    func covers(_ app: String) -> Bool { rules.selects(app) }
+
+    mutating func takeProblems() -> [String] { exchange(&problems, with: []) }
+
+    mutating func list(heldApps: Set<String>, _ take: (Part) -> Void) throws(CommandFailure) {
+        if let part = try read(needsList: true) { take(part) }
+    }
+
+    mutating func follow(within time: TimeSpan, _ take: (Part) -> Void) throws(CommandFailure)
+        -> SourceNews
+    {
+        usleep(UInt32(max(.zero, min(time, nextRead - now)) / .millisecond * 1_000))
+        if now < nextRead { return .nothing }
+        if let part = try read(needsList: false) { take(part) }
+        return .heard
+    }
+
+    /// Nil if nothing has changed.
+    private mutating func read(needsList: Bool) throws(CommandFailure) -> Part? {
+        let (began, before, last) = (now, listed.take(), delta?.body)
+        // However large the list is, reading takes at most half of the time.
+        defer {
+            nextRead = now + max(delta == nil ? Self.listInterval : Self.deltaInterval, now - began)
+        }
+        try readDelta()
+        if !needsList, let delta, delta.body == last, delta.hash == before?.hash {
+            listed = before
+            return nil
+        }
+        let (hash, copies) = try readList()
+        let keys = Set(copies.map(\.key))
+        listed = (hash, keys)
+        let removed = delta?.removed ?? Self.removals(from: before?.keys ?? [], to: keys)
+        return Part(name: "", members: copies, removed: removed)
+    }
+
+    /// Without deltas, only a small loss between two lists can be told from a restart.
+    private static func removals(from old: Set<ImportKey>, to new: Set<ImportKey>) -> [ImportKey] {
+        let gone = old.subtracting(new)
+        return !new.isEmpty && gone.count <= max(1, old.count / 10) ? Array(gone) : []
+    }
+
+    private mutating func readDelta() throws(CommandFailure) {
+        let last = delta.take()
+        let response = try server.get("/apps/delta")
+        if [403, 404].contains(response.status) { return }
+        if response.status == 200, response.body == last?.body { return delta = last }
+        let (hash, apps) = try apps(in: response)
+        var (isRemoved, ignored) = ([ImportKey: Bool](), [String]())
+        for instance in apps.flatMap({ Self.items($0["instance"]) }) {
+            guard let copy = copy(of: instance, problems: &ignored) else { continue }
+            isRemoved[copy.key] = instance["actionType"].text == "DELETED"
+        }
+        delta = Delta(
+            body: response.body, hash: hash, removed: isRemoved.filter(\.value).map(\.key))
+    }
+
+    private mutating func readList() throws(CommandFailure) -> (String, [CopyRules.Copy]) {
+        let (hash, apps) = try apps(in: try server.get("/apps", seconds: 60))
+        var found = rules.problems(among: apps.map { $0["name"].text })
+        let copies = apps.flatMap { Self.items($0["instance"]) }
+            .compactMap { copy(of: $0, problems: &found) }
+        problems = found
+        return (hash, copies)
+    }
+
+    private func apps(in response: SourceServer.Response) throws(CommandFailure) -> (
+        hash: String, apps: [JSONTree]
+    ) {
+        let root = try server.tree(of: response)["applications"]
+        // Anything else would pass for an empty list.
+        guard root.membersIfAny != nil else {
+            throw server.failure("the response is no list of applications; check the URL")
+        }
+        return (root["apps__hashcode"].text, Self.items(root["application"]))
+    }
+
+    private func copy(of instance: JSONTree, problems: inout [String]) -> CopyRules.Copy? {
+        let app = instance["app"].text
+        guard rules.selects(app) else { return nil }
+        return rules.copy(
+            "\(app) \(instance["instanceId"].textIfAny ?? instance["hostName"].text)",
+            problems: &problems
+        ) { () throws(Rejection) in try EurekaCopy.record(of: instance) }
+    }
+
+    /// Old servers write a list of one item as that item.
+    private static func items(_ tree: JSONTree) -> [JSONTree] {
+        tree.itemsIfAny ?? (tree == .null ? [] : [tree])
+    }
+}

@@ -1,0 +1,74 @@
+internal import DiscoveryCommandLine
+internal import DiscoveryWire
+
+/// What a mirror copies, and where to.
+struct MirrorOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Copy only this service, like web or shop-*. May be repeated. Default: all.",
+            valueName: "name"))
+    var service: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Zone of the copies. Default: the zone with the name of Consul's data centre, else the \
+            environment variable ZONE, else the cluster's only zone. A Eureka instance whose \
+            metadata names a zone of the cluster joins that zone.
+            """, valueName: "name"))
+    var zone: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            How long to keep a copy that the source lacks but has not reported as removed, as \
+            after a restart. Only time in which the source lists other instances counts.
+            """, valueName: "time"))
+    var keepMissing = TimeArgument(milliseconds: 300_000)
+
+    @Option(help: ArgumentHelp("Address to serve metrics on.", valueName: "host:port"))
+    var metrics: String?
+
+    @Flag(help: "Change nothing, print the differences, and exit with 1 if there are any.")
+    var dryRun = false
+
+    @Flag(help: "Deregister the copies of this source, and exit.")
+    var prune = false
+
+    @OptionGroup var env: EnvOptions
+
+    @OptionGroup var nodes: NodeOptions
+
+    var isFollowing: Bool { !dryRun && !prune }
+
+    var selection: [String] {
+        service.flatMap { $0.split(separator: ",") }
+            .map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ").lowercased() }
+    }
+
+    func validate() throws {
+        if dryRun, prune { throw ValidationError("Give --dry-run or --prune, but not both.") }
+        // An unset variable of a script must not select all services.
+        if selection.count < service.count
+            || selection.contains(where: { $0.isEmpty || $0.dropLast().contains("*") })
+        {
+            throw ValidationError("--service must be a name, or its beginning and a star.")
+        }
+        if zone == "" { throw ValidationError("--zone must not be empty.") }
+        try NameArgument.check([("--env", env.env), ("--zone", zone)])
+        try keepMissing.check("--keep-missing", in: 1_000...604_800_000)
+    }
+
+    /// A name that becomes part of `discovery.source`.
+    static func check(name: String?, of flag: String) throws {
+        guard let name,
+            !(1...63).contains(name.count)
+                || !name.allSatisfy({
+                    $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
+                })
+        else { return }
+        throw ValidationError(
+            Message.wrong(
+                flag, JSONTree.text(name).found, mustBe: "1 to 63 letters, digits, - and _."))
+    }
+}

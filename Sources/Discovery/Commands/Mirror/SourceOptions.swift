@@ -1,0 +1,80 @@
+internal import DiscoveryCommandLine
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// How a mirror proves itself to its source, and the source to the mirror.
+struct SourceOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "File with the password of the user in the URL. It is read for each request.",
+            valueName: "file"))
+    var passwordFile: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "PEM file with the source's CA. Default: the system's CAs.", valueName: "file"))
+    var ca: String?
+
+    /// `variables`: how the names of the source's own variables begin.
+    func server(_ kind: String, at url: String, variables: String?) throws(CommandFailure)
+        -> SourceServer
+    {
+        let (login, rest) = Self.takeLogin(from: url)
+        // Without a scheme, a secret would travel in the clear by accident.
+        guard rest.contains("://"), !url.contains(",http"), let endpoint = Endpoint(url: rest),
+            !endpoint.isWildcard
+        else {
+            let found = url.contains("@") ? "another text" : JSONTree.quoted(url)
+            throw .broken(
+                Message.wrong("the URL", found, mustBe: "one address with http:// or https://"))
+        }
+        var server = try SourceServer(
+            kind, at: endpoint, trusting: try authorities(for: endpoint, variables))
+        guard let login else {
+            if passwordFile == nil { return server }
+            throw .broken("--password-file needs a user in the URL, as in https://USER@host")
+        }
+        let parts = login.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+            .map(Self.decoded)
+        let password = parts.dropFirst().first ?? ""
+        server.login = (parts[0], passwordFile.map { .file($0) } ?? .text(password))
+        return server
+    }
+
+    private func authorities(for endpoint: Endpoint, _ prefix: String?) throws(CommandFailure)
+        -> TrustedAuthorities?
+    {
+        guard endpoint.isSecure else {
+            if ca == nil { return nil }
+            throw .broken("--ca needs a URL with https://")
+        }
+        func variable(_ name: String) -> String? { prefix.flatMap { Environment[$0 + name] } }
+        do throws(TLSProblem) {
+            let own = variable("CLIENT_CERT").map { ($0, variable("CLIENT_KEY") ?? $0) }
+            return try TrustedAuthorities(file: ca ?? variable("CACERT"), own: own)
+        } catch {
+            throw .broken("the certificates for the source: \(error)")
+        }
+    }
+
+    /// What stands between the scheme and the last @, and the URL without it.
+    private static func takeLogin(from url: String) -> (login: Substring?, rest: String) {
+        guard let start = url.firstRange(of: "://")?.upperBound,
+            let end = url[start...].lastIndex(of: "@")
+        else { return (nil, url) }
+        return (url[start..<end], "\(url[..<start])\(url[end...].dropFirst())")
+    }
+
+    /// A percent sign that begins no escape stands for itself.
+    private static func decoded(_ text: Substring) -> String {
+        var (rest, bytes) = (text.utf8[...], [UInt8]())
+        while let byte = rest.popFirst() {
+            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
+            let isEscape = byte == UInt8(ascii: "%") && digits.count(where: \.isHexDigit) == 2
+            bytes.append(isEscape ? UInt8(digits, radix: 16) ?? byte : byte)
+            if isEscape { rest = rest.dropFirst(2) }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}

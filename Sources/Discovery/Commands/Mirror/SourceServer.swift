@@ -1,0 +1,125 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+internal import FoundationEssentials
+
+/// The registry that a mirror reads. A mirror sends it nothing but GET requests.
+struct SourceServer: Sendable {
+    struct Response {
+        let status: Int
+        let body: [UInt8]
+        let reply: CallReply
+    }
+
+    /// Read for each request, because secrets rotate.
+    enum Secret: Sendable {
+        case text(String)
+        case file(String)
+    }
+
+    /// "Consul" or "Eureka".
+    let kind: String
+    let endpoint: Endpoint
+    var token: Secret?
+    var login: (user: String, password: Secret)?
+    var deadline = Deadline.none
+    private let authorities: TrustedAuthorities?
+    private let transport: Transport
+
+    /// Enough for some 200,000 instances in one response.
+    private static let bytesMax = 1 << 28
+
+    init(_ kind: String, at endpoint: Endpoint, trusting authorities: TrustedAuthorities?)
+        throws(CommandFailure)
+    {
+        (self.kind, self.endpoint, self.authorities) = (kind, endpoint, authorities)
+        transport = try Transport(for: [])
+    }
+
+    /// `target` begins with a slash. Throws if no response arrives.
+    func get(_ target: String, seconds: Int = 30, isBelowPath: Bool = true) throws(CommandFailure)
+        -> Response
+    {
+        var call = OutgoingCall(
+            .get, (isBelowPath ? endpoint.path : "") + target,
+            at: CallAddress(endpoint, authorities),
+            timeoutMilliseconds: try deadline.share(of: seconds), replyBytesMax: Self.bytesMax)
+        call.headers = [("Accept", "application/json"), ("User-Agent", "discovery-mirror")]
+        call.headers += try credentials()
+        call.compress()
+        switch transport.send(call) {
+        case .failure(let cause): throw failure("\(cause)")
+        case .success(let reply):
+            guard let body = reply.decodedBody(bytesMax: Self.bytesMax) else {
+                throw failure("the compressed response is broken or too large")
+            }
+            return Response(status: reply.status, body: body, reply: reply)
+        }
+    }
+
+    /// Throws unless the response is JSON with the status 200.
+    func tree(of response: Response) throws(CommandFailure) -> JSONTree {
+        guard response.status == 200 else { throw failure(of: response) }
+        do throws(Rejection) {
+            return try JSONTree.read(response.body.span, "the response", valuesMax: Self.bytesMax)
+        } catch {
+            throw failure("\(error.message); check the URL")
+        }
+    }
+
+    func failure(_ cause: String) -> CommandFailure {
+        .unreachable("\(kind) at \(endpoint): \(cause)")
+    }
+
+    func failure(of response: Response) -> CommandFailure {
+        let advice =
+            switch response.status {
+            case 401: "; check the user and the password"
+            case 403: "; check the credentials"
+            case 300..<400, 404: "; check the URL"
+            default: ""
+            }
+        // Spring's error pages have the time in them, and the log would repeat each.
+        let text = response.body.first == UInt8(ascii: "{") ? [] : response.body.prefix(200)
+        let line = String(decoding: text, as: UTF8.self).prefix { !$0.isNewline }
+        return failure("HTTP status \(response.status)\(line.isEmpty ? "" : ": \(line)")\(advice)")
+    }
+
+    /// A node would list the copies to the mirror, so a copy would never go.
+    func refuseIfNode() throws(CommandFailure) {
+        let response = try get(Route.nodes.path, isBelowPath: false)
+        guard response.status == 200, response.body.starts(with: #"{"code":"#.utf8) else { return }
+        throw .broken("\(endpoint) is a Discovery node, and no \(kind) server")
+    }
+
+    func credentials() throws(CommandFailure) -> [(name: String, value: String)] {
+        var headers: [(name: String, value: String)] = []
+        if let token { headers.append(("X-Consul-Token", try Self.text(of: token))) }
+        if let (user, password) = login {
+            let pair = Data("\(user):\(try Self.text(of: password))".utf8)
+            headers.append(("Authorization", "Basic " + pair.base64EncodedString()))
+        }
+        return headers
+    }
+
+    /// The error does not show the secret.
+    private static func text(of secret: Secret) throws(CommandFailure) -> String {
+        var (name, text) = ("the token or password", "")
+        switch secret {
+        case .text(let given): text = given
+        case .file(let path):
+            name = path
+            do {
+                let bytes = Array(try TextFile.read(path, bytesMax: 65_536).utf8)
+                text = String(decoding: bytes[...].trimmed, as: UTF8.self)
+            } catch {
+                throw .broken("\(path): cannot be read: \(error)")
+            }
+            // Without its token, the mirror would read as the anonymous user.
+            if text.isEmpty { throw .broken("\(path) is empty") }
+        }
+        if text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) { return text }
+        throw .broken("\(name) has a control character, or several lines")
+    }
+}

@@ -1,0 +1,69 @@
+import DiscoveryCore
+import TestSupport
+import Testing
+
+@testable import DiscoveryCommands
+
+/// The reconciler with a source that can lose its data.
+struct AbsenceTests {
+    private var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false, patience: .minute)
+    private var registry: [ImportKey: WantedInstance] = [:]
+    private var now = Instant(0)
+
+    private static func key(_ app: String) -> ImportKey {
+        ImportKey(app: app, zone: "z", hostname: "h")
+    }
+
+    /// One round. Returns the apps that the registry has at its end.
+    @discardableResult
+    private mutating func round(
+        _ apps: [String], removed: [String] = [], lasting time: TimeSpan = .second,
+        denied: String = ""
+    ) -> [String] {
+        let instance = WantedInstance(status: .up, addresses: ["http://h:1"], metadata: [:])
+        reconciler.beginRound(from: registry)
+        let members = apps.map { (Self.key($0), instance) }
+        reconciler.apply(
+            SourcePart(name: "", members: members, removed: removed.map(Self.key)), at: now)
+        reconciler.finishList(at: now)
+        now = now + time
+        reconciler.countDown(by: time, at: now) { $0 != denied }
+        while case let writes = reconciler.takeWrites(at: now), !writes.isEmpty {
+            for write in writes {
+                registry[write.key] = write.result
+                _ = reconciler.note(write, isDone: true)
+            }
+        }
+        reconciler.endRound()
+        return registry.keys.map(\.app).sorted()
+    }
+
+    @Test mutating func `a reported removal takes effect at once, also after a partition`() {
+        round(["a", "b"])
+        let otherSide = registry
+        #expect(round(["a"], removed: ["b"]) == ["a"])
+        registry = otherSide
+        #expect(round(["a"]) == ["a"])
+    }
+
+    @Test mutating func `a missing instance waits across rounds, and anew after its return`() {
+        round(["a", "b"])
+        #expect(round(["a"], lasting: 50 * .second) == ["a", "b"])
+        round(["a", "b"])
+        #expect(round(["a"], lasting: 50 * .second) == ["a", "b"])
+        #expect(round(["a"], lasting: 10 * .second) == ["a"])
+    }
+
+    @Test mutating func `time does not count while the source is empty or denies the app`() {
+        round(["a", "b", "c"])
+        #expect(round([], lasting: .hour) == ["a", "b", "c"])
+        #expect(round(["a"], lasting: .hour, denied: "b") == ["a", "b"])
+    }
+
+    @Test mutating func `an old report does not remove an instance that has returned`() {
+        round(["a", "b"])
+        round(["a"], removed: ["b"])
+        round(["a", "b"], removed: ["b"])
+        #expect(round(["a"]) == ["a", "b"])
+    }
+}

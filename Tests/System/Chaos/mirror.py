@@ -1,0 +1,120 @@
+"""A real mirror on a machine that the faults hit, behind a stand-in for Eureka.
+
+Each second one instance comes and one goes, and the stand-in restarts empty from time to time.
+Those of `STEADY` never change. The provider of one of them keeps moving to the nodes and back.
+"""
+import contextlib
+import itertools
+import json
+import socket
+import subprocess
+from functools import partial
+
+from cast import ENV, NODES, SHARED_MACHINES, ZONES
+from clock import Clock
+from processes import Launcher, addresses
+from web import Connection, Refused
+
+APP = "mirrored"
+MACHINE = SHARED_MACHINES[1]
+# An instance is known by its port.
+STEADY = [1, 2, 3]
+MIGRANT = STEADY[0]
+# At the start of each so many seconds, the stand-in refills with one instance a second.
+RESTART_PERIOD = 25
+KEEP_MISSING = "12s"
+
+
+class Mirror:
+    def __init__(self, launcher: Launcher, clock: Clock) -> None:
+        self.launcher, self.clock = launcher, clock
+        self.version, self.is_changing, self.steps = len(STEADY) + 2, False, 0
+        with launcher.network.on(MACHINE):
+            self.listener = socket.create_server(("127.0.0.1", 0))
+        clock.spawn(self.accept)
+        self.process = self.launch()
+
+    def launch(self) -> subprocess.Popen[bytes]:
+        nodes = [address for zone in ZONES for address in addresses(zone)]
+        first = self.steps % len(nodes)
+        return self.launcher.start(
+            MACHINE, "mirror", "mirror", "eureka",
+            f"http://127.0.0.1:{self.listener.getsockname()[1]}", "--env", ENV, "--zone", ZONES[0],
+            "--server", ",".join(nodes[first:] + nodes[:first]), "--keep-missing", KEEP_MISSING)
+
+    def step(self) -> None:
+        """Called at each moment of the plan."""
+        if self.process.poll() is not None:
+            raise RuntimeError(f"the mirror has ended by itself, with {self.process.returncode}")
+        self.steps += 1
+        if self.steps % 11 == 0:
+            self.process.kill()
+            self.process.wait()
+            self.process = self.launch()
+
+    def play(self) -> None:
+        self.is_changing = True
+        self.clock.spawn(self.change)
+        self.clock.spawn(self.migrate)
+        for node in NODES:
+            self.clock.spawn(partial(self.require_steady, node))
+
+    def change(self) -> None:
+        while self.clock.sleep(1) and (self.is_changing or self.is_refilling()):
+            self.version += 1
+
+    def migrate(self) -> None:
+        for node, route in zip(itertools.cycle(NODES), itertools.cycle(["register", "cancel"])):
+            if not self.clock.sleep(1) or not self.is_changing:
+                return
+            with contextlib.suppress(OSError, Refused):
+                Connection(node, 1).native(
+                    "POST", route, appid=APP, zone=ZONES[0], hostname="own", status=1,
+                    addrs=f"http://192.0.2.1:{MIGRANT}",
+                    metadata='{"discovery.lease": "permanent"}')
+
+    def is_refilling(self) -> bool:
+        return self.version % RESTART_PERIOD <= len(STEADY)
+
+    def ports(self, version: int) -> list[int]:
+        return [*STEADY, 100 + version][:version % RESTART_PERIOD]
+
+    def applications(self, is_delta: bool) -> object:
+        """A delta has the removals since the last restart."""
+        version = self.version
+        removed = range(100 + version - version % RESTART_PERIOD, 100 + version)
+        return {"applications": {"apps__hashcode": str(version), "application": [{
+            "name": APP, "instance": [{
+                "instanceId": f"i{port}", "app": APP, "hostName": "192.0.2.1", "status": "UP",
+                "ipAddr": "192.0.2.1", "port": {"$": port}, "dataCenterInfo": {"name": "MyOwn"},
+                "actionType": "DELETED" if is_delta else "ADDED",
+            } for port in (removed if is_delta else self.ports(version))]}]}}
+
+    def accept(self) -> None:
+        while True:
+            self.clock.spawn(partial(self.answer, self.listener.accept()[0]))
+
+    def answer(self, connection: socket.socket) -> None:
+        with connection, contextlib.suppress(OSError):
+            body = self.applications(is_delta=b"/delta" in connection.recv(4096))
+            connection.sendall(
+                b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + json.dumps(body).encode())
+
+    def listed(self, node: str) -> list[int]:
+        zones = Connection(node, 1).native("GET", "fetchs", appid=APP, status=1).get(APP, {})
+        return sorted(int(each["addrs"][0].rsplit(":", 1)[1])
+                      for each in itertools.chain(*zones.get("instances", {}).values()))
+
+    def require_steady(self, node: str) -> None:
+        while self.clock.sleep(0.5):
+            with contextlib.suppress(OSError, Refused):
+                steady = [port for port in self.listed(node) if port in STEADY]
+                if steady != STEADY:
+                    raise RuntimeError(
+                        f"{node} lists the steady providers {steady} at {self.clock.now():.1f} s")
+
+    def unsettled(self) -> list[str]:
+        """Stops the changes. The nodes that list other instances than the stand-in."""
+        self.is_changing = False
+        return [f"{node} lists the mirrored ports {listed}" for node in NODES
+                if (listed := self.listed(node)) != self.ports(self.version)]

@@ -1,0 +1,210 @@
+"""`discovery mirror eureka` between the recorded responses of a real Eureka and a node."""
+import base64
+import copy
+import gzip
+import http.server
+import json
+import ssl
+import subprocess
+import threading
+
+import pytest
+
+from mirrors import Mirror, Reader, listed, run, start_target
+from replies import send
+from support import eventually, get, status_of
+from test_recordings import FOLDER
+
+AS_JSON = {"Accept": "application/json"}
+RECORDED = {
+    (each["case"], each["request"].split()[1]): (each["status"], json.dumps(each["body"]))
+    for each in map(json.loads, (FOLDER / "eureka/server.jsonl").read_text().splitlines())}
+
+
+def recorded(case, path="/eureka/apps"):
+    return json.loads(RECORDED[case, path][1])
+
+
+def instances(reply):
+    return [each for app in reply["applications"]["application"] for each in app["instance"]]
+
+
+class Eureka(http.server.ThreadingHTTPServer):
+    """Gives the responses of one case of the recording at a time."""
+
+    daemon_threads = True
+
+    def __init__(self, case, context=None):
+        super().__init__(("127.0.0.1", 0), Handler)
+        if context:
+            self.socket = context.wrap_socket(self.socket, server_side=True)
+        self.url = f"http{'s' if context else ''}://127.0.0.1:{self.server_port}/eureka"
+        self.login, self.requests = None, []
+        self.play(case)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def play(self, case):
+        self.responses = {path: reply for (name, path), reply in RECORDED.items() if name == case}
+
+    def show(self, *records):
+        """A server with these instances, whose deltas are turned off."""
+        apps = [{"name": each["app"], "instance": [each]} for each in records]
+        self.responses = {
+            "/eureka/apps": (200, json.dumps({"applications": {"application": apps}})),
+            "/eureka/apps/delta": (403, "")}
+
+    def await_reads(self, count):
+        total = len(self.requests) + count
+        eventually(lambda: len(self.requests) >= total, 30)
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.requests.append(self.headers)
+        status, body = self.server.responses.get(self.path, (404, ""))
+        if self.server.login not in (None, self.headers["Authorization"]):
+            status, body = RECORDED["basic auth: wrong", "/eureka/apps"]
+        packed = gzip.compress(body.encode())
+        self.send_response(status)
+        self.send_header("Content-Encoding", "gzip")
+        self.send_header("Content-Length", str(len(packed)))
+        self.end_headers()
+        self.wfile.write(packed)
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture
+def node(programs, tmp_path):
+    return start_target(programs, tmp_path)
+
+
+def seen(reply):
+    """All that a client reads of each instance."""
+    fields = ("app", "hostName", "ipAddr", "status", "port", "securePort", "vipAddress",
+              "secureVipAddress", "homePageUrl", "statusPageUrl", "healthCheckUrl")
+    return {each["instanceId"]: [
+        {key: value for key, value in each["metadata"].items() if key != "@class"},
+        *map(each.get, fields)] for each in instances(reply)}
+
+
+def at(node):
+    return seen(json.loads(get(f"http://{node}/eureka/apps", AS_JSON)))
+
+
+def shop(**more):
+    return copy.deepcopy(instances(recorded("one instance"))[0]) | more
+
+
+def test_clients_get_the_same_apps_from_both(programs, node):
+    eureka = Eureka("empty")
+    Mirror(programs, "eureka", eureka.url + "/", node, env={"DISCOVERY_TOKEN": "of-the-nodes"})
+    for case in ("one instance", "several", "each status and override", "after cancel"):
+        eureka.play(case)
+        eventually(lambda: at(node) == seen(recorded(case)))
+        assert run("eureka", eureka.url, node, "--dry-run").returncode == 0
+        for each in instances(recorded(case)):
+            is_up = f"{each['instanceId']}~mirror" in listed(node, each["app"].lower(), status=1)
+            assert is_up == (each["status"] == "UP")
+    eureka.play("after expiry")
+    gone = instances(recorded("after expiry", "/eureka/apps/delta"))[0]["instanceId"]
+    eventually(lambda: gone not in at(node))
+    assert len(json.loads(get(f"http://{node}/v1/health/service/shop?passing"))) == 1
+    assert not any("of-the-nodes" in str(headers) for headers in eureka.requests)
+
+
+def test_a_restarted_server_removes_nothing_until_it_has_refilled(programs, node):
+    eureka = Eureka("several")
+    mirror = Mirror(programs, "eureka", eureka.url, node, "--keep-missing", "4s")
+    several = seen(recorded("several"))
+    eventually(lambda: at(node) == several)
+    with Reader(lambda: at(node), several):
+        eureka.play("basic auth: none")
+        mirror.says("HTTP status 401")
+        eureka.play("just restarted, while shop-1 lives")
+        mirror.says("keeping 3 instances")
+        # A read takes a second, so the server has been empty for longer than copies are kept.
+        eureka.await_reads(8)
+        eureka.play("restarted, shop-1 has registered again")
+        eventually(lambda: mirror.gauge("instances_kept") == 2)
+    eventually(lambda: list(at(node)) == ["shop-1"], 30)
+
+
+def test_without_deltas_a_single_removal_arrives_but_no_mass_removal(programs, node):
+    eureka = Eureka("empty")
+    records = [shop(instanceId=f"shop-{number}") for number in range(6)]
+    eureka.show(*records)
+    mirror = Mirror(programs, "eureka", eureka.url, node)
+    eventually(lambda: len(listed(node, "shop")) == 6)
+    eureka.show(*records[1:])
+    eventually(lambda: len(listed(node, "shop")) == 5, 30)
+    eureka.show(records[1])
+    mirror.says("keeping 4 instances")
+    assert len(listed(node, "shop")) == 5
+
+
+def test_a_provider_registers_although_its_copy_is_listed(programs, node):
+    """fargo reads its own ID first, kratos looks for its ID in the list, and others just renew."""
+    eureka = Eureka("empty")
+    own = shop(hostName="127.0.0.1", ipAddr="127.0.0.1", metadata={"zone": "b"})
+    eureka.show(own, shop(app="GO", instanceId="go-1", metadata={"agent": "go-eureka-client"}))
+    Mirror(programs, "eureka", eureka.url, node)
+    eventually(lambda: len(at(node)) == 2)
+    assert "go-1" not in at(node) and at(node)["shop-1"][0] == {"zone": "b"}
+    url = f"http://{node}/eureka/apps/SHOP/shop-1"
+    with Reader(lambda: listed(node, "shop"), ["shop-1~mirror"], ["shop-1"]):
+        moved = json.dumps({"instance": own | {"ipAddr": "10.9.9.9", "hostName": "10.9.9.9"}})
+        headers = {"Content-Type": "application/json"}
+        assert send(node, "POST", "/eureka/apps/SHOP", moved, headers).status == 204
+        assert listed(node, "shop") == ["shop-1"] and status_of("PUT", url) == 200
+        delta = instances(json.loads(get(f"http://{node}/eureka/apps/delta", AS_JSON)))
+        assert [each["actionType"] for each in delta if each["app"] == "SHOP"] == ["ADDED"]
+        assert status_of("DELETE", url) == 200
+    assert status_of("GET", url) == status_of("PUT", url) == 404
+    assert listed(node, "shop") == ["shop-1~mirror"]
+
+
+def test_a_record_that_cannot_be_mirrored_is_named_once_and_stops_no_other(programs, node):
+    eureka = Eureka("empty")
+    eureka.show(
+        shop(), shop(instanceId="no-port", port={"$": -1, "@enabled": "true"}),
+        shop(instanceId="large", metadata={"text": "x" * 70_000}),
+        shop(instanceId="reserved", metadata={"discovery.check": "http://10.0.0.9/"}))
+    mirror = Mirror(programs, "eureka", eureka.url, node)
+    eventually(lambda: listed(node, "shop") == ["reserved~mirror", "shop-1~mirror"])
+    assert "10.0.0.9" not in get(f"http://{node}/discovery/fetch?appid=shop&env=dev&status=3")
+    eureka.await_reads(3)
+    assert [mirror.mentions(name) for name in ("no-port", "large~", "SHOP reserved")] == [1, 1, 1]
+    assert run("eureka", eureka.url, node, "--dry-run").returncode == 1
+
+
+def test_the_password_and_the_ca(node, tmp_path):
+    key, certificate, password = (tmp_path / name for name in ("key", "ca.crt", "password"))
+    subprocess.run([
+        "openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj", "/CN=eureka",
+        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, key)
+    eureka = Eureka("empty", context)
+    eureka.login = "Basic " + base64.b64encode(b"admin:p@ss:w/rd").decode()
+    password.write_bytes(b"\xef\xbb\xbfp@ss:w/rd\r\n")
+
+    def attempt(login, *more):
+        result = run("eureka", eureka.url.replace("//", f"//{login}@"), node, "--dry-run", *more)
+        assert "w/rd" not in result.stderr
+        return result.returncode
+
+    assert attempt("admin:p%40ss:w%2Frd", "--ca", certificate) == 0
+    assert attempt("admin:p@ss:w/rd", "--ca", certificate) == 0
+    assert attempt("admin", "--password-file", password, "--ca", certificate) == 0
+    assert attempt("admin:wrong-w/rd", "--ca", certificate) == 3
+    assert attempt("admin:p@ss:w/rd") == 3
+
+
+@pytest.mark.parametrize("suffix, flags, code, text", [
+    ("/wrong", [], 3, "check the URL"), (",http://b/eureka", [], 4, "one address"),
+    ("", ["--service", ""], 64, "--service must be"), ("", ["--ca", "x"], 4, "https://")])
+def test_a_mistake_is_named(node, suffix, flags, code, text):
+    result = run("eureka", Eureka("several").url + suffix, node, "--dry-run", *flags)
+    assert result.returncode == code and text in result.stderr
