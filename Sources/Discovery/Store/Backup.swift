@@ -102,7 +102,7 @@ package enum Backup {
         try Files.refuseSpecial(path)
         let (contents, format): (Contents, StoreFormat?)
         do {
-            (contents, format) = try StoreFile.read(path, .widest, forCopy: true)
+            (contents, format) = try StoreFile.read(path, forCopy: true)
         } catch {
             throw error.description.hasPrefix(path) ? error : StoreError("\(path): \(error)")
         }

@@ -8,7 +8,6 @@ internal import Glibc
 /// it stays as it is, and the next call tries again.
 package final class Store {
     private let path: String
-    private let limits: WireLimits
     private let report: (Note) -> Void
     /// Nil until the folder could be locked.
     private var folder: StoreFolder?
@@ -47,9 +46,9 @@ package final class Store {
 
     /// Throws only if another process uses the folder: two nodes would write over each other.
     package init(
-        folder path: String, limits: WireLimits, report: @escaping (Note) -> Void
+        folder path: String, report: @escaping (Note) -> Void
     ) throws(StoreInUse) {
-        (self.path, self.limits, self.report) = (path, limits, report)
+        (self.path, self.report) = (path, report)
         (marker, stamp) = (LossMarker(in: path), WriteStamp(in: path))
         remedy = marker.exists ? .peer : nil
         let size = Files.status(StoreFolder.file(in: path))?.st_size
@@ -78,7 +77,7 @@ package final class Store {
         let contents: Contents
         do throws(StoreError) {
             if hasVanished { throw StoreError("the file is empty or missing", isCorruption: true) }
-            contents = try open().read(limits, takePart: takePart)
+            contents = try open().read(takePart: takePart)
             unreadable = contents.unreadable
             identity = FileIdentity(ofOpen: StoreFolder.file(in: path))
         } catch {
@@ -181,7 +180,7 @@ package final class Store {
     /// A node whose disk is full or whose file is read-only still starts with its records.
     private func readWithoutWriting(after failure: StoreError) throws(StoreError) -> Contents {
         do throws(StoreError) {
-            let (contents, format) = try StoreFile.read(StoreFolder.file(in: path), limits)
+            let (contents, format) = try StoreFile.read(StoreFolder.file(in: path))
             // A migration sees to the unreadable rows of an earlier format.
             guard format == .current else { return contents }
             unreadable = contents.unreadable
@@ -199,7 +198,7 @@ package final class Store {
         try folder.recover()
         var found: Tables? = try connect(folder)
         if let format = found?.format, format != .current,
-            let contents = try found?.read(.widest, forCopy: true)
+            let contents = try found?.read(forCopy: true)
         {
             // Closes the file.
             found = nil

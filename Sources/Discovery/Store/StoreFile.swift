@@ -6,14 +6,14 @@ internal import Glibc
 enum StoreFile {
     /// Needs no right to write and no room on the disk, and changes nothing.
     static func read(
-        _ path: String, _ limits: WireLimits, forCopy: Bool = false
+        _ path: String, forCopy: Bool = false
     ) throws(StoreError) -> (contents: Contents, format: StoreFormat?) {
         guard unsafe access(path, R_OK) == 0 else { throw .system(path) }
         if let process = Files.user(of: path) {
             throw StoreError("\(path) is in use by process \(process)")
         }
         let tables = try Tables(existingIn: Database(reading: path))
-        return (try tables?.read(limits, forCopy: forCopy) ?? Contents(), tables?.format)
+        return (try tables?.read(forCopy: forCopy) ?? Contents(), tables?.format)
     }
 
     /// The file appears complete and synced, or not at all.

@@ -8,7 +8,7 @@ struct Contents {
     var unreadable: [UnreadableRow] = []
 }
 
-/// A row that is damaged, or over the limits of this node. Kept in the table `unreadable`.
+/// A row that is damaged, or of a later release. Kept in the table `unreadable`.
 struct UnreadableRow {
     enum Place {
         case record(key: [UInt8], heard: WallTime?)
@@ -101,7 +101,7 @@ struct Tables {
     /// `forCopy`: the file is to be replaced, so rows of unknown kinds count as unreadable.
     /// `takePart` gets the rules and then the instances, so that they are never all in memory.
     func read(
-        _ limits: WireLimits, forCopy: Bool = false, takePart: ((Transaction) -> Void)? = nil
+        forCopy: Bool = false, takePart: ((Transaction) -> Void)? = nil
     ) throws(StoreError) -> Contents {
         var contents = Contents()
         // Without a time the instances count as old, but drains and tombstones are not lost.
@@ -120,7 +120,7 @@ struct Tables {
         part.isContinued = true
         let sources = takePart == nil ? [forCopy ? "records" : knownRecords] : rulesAndInstances
         for source in sources {
-            try forEachRow(in: source, limits, unreadable: &contents.unreadable) { row in
+            try forEachRow(in: source, unreadable: &contents.unreadable) { row in
                 rowCount += 1
                 guard let takePart, row.key.isRule || row.record?.state != nil else {
                     return stored.rows.append(row)
@@ -163,14 +163,15 @@ struct Tables {
     }
 
     private func forEachRow(
-        in source: String, _ limits: WireLimits, unreadable: inout [UnreadableRow],
+        in source: String, unreadable: inout [UnreadableRow],
         _ take: (Transaction.Row) -> Void
     ) throws(StoreError) {
         let query = try database.prepare("SELECT key, heard, record FROM \(source)")
         while try query.step() {
             let (heard, bytes) = (query.integer(at: 1).map(WallTime.init), query.bytes(at: 2))
             do throws(Rejection) {
-                let record = try StoredRecord.record(bytes, in: format, limits)
+                // Limits are for new writes. A mistyped limit must not cost stored records.
+                let record = try StoredRecord.record(bytes, in: format, .widest)
                 take(Transaction.Row(key: record.key, record: record, heard: heard))
             } catch {
                 let place = UnreadableRow.Place.record(key: query.bytes(at: 0), heard: heard)

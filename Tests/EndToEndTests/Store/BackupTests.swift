@@ -83,7 +83,7 @@ extension SideBySideTests {
             #expect(eventually(within: 60) { steps.load(ordering: .relaxed) > 600 })
             for _ in 0..<3 {
                 #expect(try backUp(node).code == 0)
-                let rows = try StoreFile.read(file, WireLimits()).contents.stored?.rows ?? []
+                let rows = try StoreFile.read(file).contents.stored?.rows ?? []
                 func numbers(alive: Bool) -> [Int] {
                     rows.filter { ($0.record?.state != nil) == alive }.compactMap {
                         Int(String(decoding: $0.key.packed[$0.key.hostname.range], as: UTF8.self))
@@ -102,7 +102,7 @@ extension SideBySideTests {
             let node = try NodeProcess("[registry]\nlease_seconds = 1\n")
             try Data().write(to: URL(filePath: file))
             #expect(try eventually { try backUp(node).code == 0 })
-            #expect(try StoreFile.read(file, WireLimits()).format == .current)
+            #expect(try StoreFile.read(file).format == .current)
             for path in ["\(store)/registry.db", store, folder.path(of: "no/such/folder")] {
                 let refused = try backUp(node, to: path)
                 #expect(refused.code == 4 && refused.errors.contains(path), "\(refused.errors)")
@@ -143,7 +143,7 @@ extension SideBySideTests {
             #expect(try source.register("h1").code == 0)
             try source.drain("h1")
             #expect(try backUp(source).code == 0)
-            let stored = try #require(try StoreFile.read(file, .widest).contents.stored)
+            let stored = try #require(try StoreFile.read(file).contents.stored)
             #expect(try Backup.write(stored, to: file) == nil, "the drain is known")
 
             let kept = try #require(try Backup.write(Transaction(time: stored.time), to: file))

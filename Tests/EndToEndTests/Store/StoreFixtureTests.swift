@@ -58,7 +58,7 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_store_failures_total") == 0)
             #expect(node.stop() == .exited(0))
 
-            let stored = try StoreFile.read(folder.path(of: "registry.db"), WireLimits())
+            let stored = try StoreFile.read(folder.path(of: "registry.db"))
             let records = stored.contents.stored?.rows.compactMap(\.record) ?? []
             #expect(stored.format == .current && records.count == 11)
             #expect(records.count { $0.kind == .evicted } == 1)
@@ -94,7 +94,7 @@ extension SideBySideTests {
             }
             try install(.v1)
             let before = try rows()
-            _ = try Store(folder: folder.path, limits: WireLimits()) { _ in }.load()
+            _ = try Store(folder: folder.path) { _ in }.load()
             #expect(try rows() != before)
             let first = try Command.run(["downgrade-store", "--store", folder.path])
             #expect(

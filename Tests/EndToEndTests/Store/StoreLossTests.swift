@@ -79,12 +79,18 @@ extension SideBySideTests {
             #expect(try has(start(), "store_lost"))
         }
 
-        @Test func `a record that a mistyped limit keeps out is a problem`() throws {
-            let node = try start()
+        @Test(arguments: ["addrs_max = 1", "instances_max = 2"])
+        func `a mistyped limit loses no record`(limit: String) throws {
+            var node = try start()
             let addresses = [("addrs", "tcp://a.invalid:1,tcp://a.invalid:2")]
-            #expect(try node.register("h1", permanent + addresses).code == 0)
+            for name in ["h1", "h2", "h3"] {
+                #expect(try node.register(name, permanent + addresses).code == 0)
+            }
             #expect(node.stop() == .exited(0))
-            #expect(try has(start("[registry]\naddrs_max = 1\n"), "store_lost"))
+            node = try start("[registry]\n\(limit)\n")
+            try node.waitUntilSaved()
+            #expect(node.stop() == .exited(0))
+            #expect(try start().hostnames() == ["h1", "h2", "h3"])
         }
 
         @Test func `a copy of the same size over a running store loses nothing`() throws {

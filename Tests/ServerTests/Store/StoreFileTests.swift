@@ -14,11 +14,7 @@ import Testing
 
     init() throws { folder = try TemporaryFolder() }
 
-    private func open(addrsMax: Int = 64) throws -> Store {
-        var limits = WireLimits()
-        limits.addrsMax = addrsMax
-        return try Store(folder: folder.path, limits: limits) { self.notes.append($0) }
-    }
+    private func open() throws -> Store { try Store(folder: folder.path) { self.notes.append($0) } }
 
     /// An instance for each count, with so many addresses.
     private func transaction(_ counts: Int...) throws -> Transaction {
@@ -105,16 +101,10 @@ import Testing
         #expect(try store.write(Transaction(time: 6)) == .emptied)
     }
 
-    @Test func `a record over a lowered limit is kept, and a migration has no limit`() throws {
+    @Test func `neither a migration nor a start has a limit for addresses`() throws {
         let stored = try transaction(1, 100)
         try create(.v1, stored)
-        do {
-            let store = try open(addrsMax: 1)
-            #expect(try store.load()?.rows.count == 1)
-            #expect(try store.write(Transaction(time: 6)) == .synced)
-        }
-        let kept = try #require(try column("SELECT bytes FROM unreadable").first)
-        #expect(try StoredRecord.record(kept, in: .v2, .widest) == stored.rows[1].record)
+        #expect(try open().load()?.rows.map(\.record) == stored.rows.map(\.record))
     }
 
     @Test func `rows and tables of a later release stay as they are`() throws {
@@ -167,7 +157,7 @@ import Testing
     /// Leaves the folder as a node does that is killed after a write.
     private func leaveLog() throws {
         let live = try TemporaryFolder()
-        let store = try Store(folder: live.path, limits: WireLimits()) { _ in }
+        let store = try Store(folder: live.path) { _ in }
         #expect(try store.write(try transaction(1, 2, 3)) == .synced)
         for name in ["registry.db", "registry.db-wal"] {
             try FileManager.default.copyItem(
@@ -181,7 +171,7 @@ import Testing
         try leaveLog()
         #expect(try Backup.downgrade(folder.path)?.stored?.rows.count == 3)
         #expect(try names == ["lock", "registry.db", "registry.format2.db"])
-        let kept = try StoreFile.read(folder.path(of: "registry.format2.db"), .widest)
+        let kept = try StoreFile.read(folder.path(of: "registry.format2.db"))
         #expect(kept.contents.stored?.rows.count == 3)
     }
 
@@ -230,7 +220,7 @@ import Testing
         }
         #expect(try open().load()?.rows.map(\.record) == stored.rows.map(\.record))
         #expect(try names == ["lock", "registry.db", "registry.format1.db"])
-        #expect(try StoreFile.read(file, WireLimits()).format == .v2)
+        #expect(try StoreFile.read(file).format == .v2)
     }
 
     @Test func `a migration that fails leaves the file readable, and is tried again`() throws {

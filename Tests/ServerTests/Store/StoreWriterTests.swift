@@ -13,7 +13,7 @@ import Testing
         var settings = StoreSettings()
         settings.folder = folder.path(of: "store")
         let writer = try StoreWriter(
-            settings: settings, limits: WireLimits(),
+            settings: settings,
             logger: silentLogger)
         let depths = Mutex<[Int]>([])
         writer.start { input in

@@ -91,6 +91,7 @@ extension Node {
         let isComplete = cluster.hasStarted && watches.readiness.isComplete(at: now)
         let takesInstances = away <= Transaction.awayMax && !isComplete
         if !isComplete { leases.stability.noteGap(of: max(.zero, away), at: now) }
+        var refused: Set<InstanceKey> = []
         for index in part.mergeOrder {
             let record = part.record(
                 at: index, overdueAfter: settings.overdueAfter, wall: step.wall)
@@ -105,20 +106,27 @@ extension Node {
             } else if record.kind == .evicted {
                 // Merging an eviction is about an instance that is here.
                 if !registry.holds(record.key) { removals.restoreEviction(record, at: now) }
-            } else if case .taken = merge(record, in: &step), record.state != nil {
-                restoration.instanceCount += 1
+            } else {
+                switch merge(record, in: &step) {
+                case .taken where record.state != nil: restoration.instanceCount += 1
+                case .refused: refused.insert(record.key)
+                default: break
+                }
             }
         }
         step.storeTime = cluster.storeTime(at: now)
-        settleRows(of: part, at: now)
+        settleRows(of: part, keeping: refused, at: now)
         if !part.isContinued { finish(after: part, tookInstances: takesInstances, in: &step) }
     }
 
     /// Before the start, what was restored need not be written. Later it must be, because the
-    /// transaction under way may hold older records of the same keys.
-    private mutating func settleRows(of part: Transaction, at now: Instant) {
+    /// transaction under way may hold older records of the same keys. A row that a limit has
+    /// refused stays, so that it returns when the limit is corrected.
+    private mutating func settleRows(
+        of part: Transaction, keeping refused: Set<InstanceKey>, at now: Instant
+    ) {
         if !cluster.hasStarted { _ = registry.takeChanges() + removals.takeChanges() }
-        for row in part.rows {
+        for row in part.rows where !refused.contains(row.key) {
             if let slot = registry.find(row.key) {
                 guard row.heard == nil, leases.heartbeats[slot].isTracked else { continue }
                 store.presumeAlive(slot, at: now)

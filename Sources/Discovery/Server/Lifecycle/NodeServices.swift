@@ -25,7 +25,7 @@ struct NodeServices: Sendable {
         scheduler = SchedulerFolder(settings: configuration.scheduler, logger: logger)
             .map(FileWatcher.init)
         store = try StoreWriter(
-            settings: configuration.store, limits: configuration.wire.limits, logger: logger)
+            settings: configuration.store, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
         shared = SharedSettings(loaded, rights: rights, scheduler: scheduler)

@@ -36,12 +36,12 @@ final class StoreWriter: Sendable {
     private static let closingTime = DispatchTimeInterval.seconds(8)
 
     /// Throws only if another process uses the folder.
-    init(settings: StoreSettings, limits: WireLimits, logger: Logger) throws(StoreInUse) {
+    init(settings: StoreSettings, logger: Logger) throws(StoreInUse) {
         let health = StoreHealth(folder: settings.folder, logger: logger)
         self.health = health
         isOpen = !settings.folder.isEmpty
         let store =
-            isOpen ? try Store(folder: settings.folder, limits: limits) { health.note($0) } : nil
+            isOpen ? try Store(folder: settings.folder) { health.note($0) } : nil
         state = Mutex(State(store: store))
     }
 
