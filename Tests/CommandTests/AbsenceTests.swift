@@ -54,9 +54,8 @@ struct AbsenceTests {
         #expect(round(["a"], lasting: 10 * .second) == ["a"])
     }
 
-    @Test mutating func `time does not count while the source is empty or denies the app`() {
+    @Test mutating func `time does not count for an app that the source does not cover`() {
         round(["a", "b", "c"])
-        #expect(round([], lasting: .hour) == ["a", "b", "c"])
         #expect(round(["a"], lasting: .hour, denied: "b") == ["a", "b"])
     }
 

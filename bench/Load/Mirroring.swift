@@ -36,10 +36,9 @@ extension Bench {
                     options.server, "mirror", "consul", "http://127.0.0.1:\(consul.server.port)",
                     "--env", "dev", "--server", "127.0.0.1:\(node.port)",
                 ], port: 0, waits: false))
-        for part in 1...20 {
-            try Waiters.wait("more copies") {
-                try Gauge.sum(of: "discovery_instances_permanent", admin) >= count * part / 20
-            }
+        while try Gauge.sum(of: "discovery_instances_permanent", admin) < count {
+            guard now() - start < 120_000_000_000 else { throw BenchError("copies are missing") }
+            usleep(50_000)
         }
         let time = Double(now() - start)
         let changes = try changeRows(perService: perService, from: consul.server, to: node)
@@ -55,32 +54,34 @@ extension Bench {
     }
 
     private static func registration(
-        perService: Int, color: String = "blue", status: String = "passing"
+        perService: Int, color: String = "blue", version: String = "7", status: String = "passing"
     ) -> RequestTemplate {
         Rival.request(
             "PUT", "/v1/catalog/register",
             """
             {"Node":"machine-{N/10}","Address":"10.0.0.1","Service":{"ID":"web-{N}",\
             "Service":"web-{N/\(perService)}","Address":"host-{N}.invalid","Port":8000,\
-            "Tags":["\(color)"],"Meta":{"version":"7"}},\
+            "Tags":["\(color)"],"Meta":{"version":"\(version)"}},\
             "Check":{"CheckID":"web-{N}","Name":"up","ServiceID":"web-{N}","Status":"\(status)"}}
             """)
     }
 
-    /// Each change follows the arrival of the last one, so a new tag meets a mirror that is busy.
+    /// Each change follows the arrival of the last one, so it meets a mirror that is busy.
     private func changeRows(perService: Int, from consul: Server, to node: Server) throws -> [Row] {
         let (writer, reader) = (Control(port: consul.port), Control(port: node.port))
         let read = Rival.request("GET", "/v1/health/service/web-{N/\(perService)}")
         let changes = [
             ("health", "critical", Self.registration(perService: perService, status: "critical")),
             ("tags", "green", Self.registration(perService: perService, color: "green")),
+            ("metadata", "beta", Self.registration(perService: perService, version: "beta")),
         ]
         return try changes.map { what, mark, change in
-            let delays = try (0..<15).map { round in
+            let delays = try (0..<9).map { round in
                 let (number, sent) = (round * 1_301, now())
                 _ = try writer.exchange(change, number)
-                try Waiters.wait("the change") {
-                    try reader.exchange(read, number).body.firstPosition(of: mark) != nil
+                while try reader.exchange(read, number).body.firstPosition(of: mark) == nil {
+                    guard now() - sent < 60_000_000_000 else { throw BenchError("no change") }
+                    usleep(5_000)
                 }
                 return Double(now() - sent)
             }
@@ -91,8 +92,9 @@ extension Bench {
         }
     }
 
-    /// Over a minute, which has two of the mirror's periodic sweeps.
+    /// Over the minute that begins ten seconds after the last change.
     private func restRow(of mirror: Server, at consul: Server) throws -> Row {
+        sleep(10)
         let (before, start) = ([consul, mirror].map { $0.cpuNanoseconds() }, now())
         var connections = 0
         for _ in 0..<60 {

@@ -181,7 +181,7 @@ def test_no_caller_misses_a_provider_there_and_back(programs, tmp_path):
     for agent in (first, second):
         agent.stop()
     mirror.process.kill()
-    assert run("consul", url, node, "--prune", env=tokens).returncode in (0, 1)
+    assert run("consul", url, node, "--prune", env=tokens).stdout.count("~mirror") == 0
     always.has_only_seen(both)
 
     for agent in (first, second):

@@ -69,16 +69,17 @@ def test_clients_get_the_same_services_from_both(programs, source, tmp_path):
     source.add("web", 2, "critical")
     source.add("web", 3, "warning", Address="web-3.example")
     source.add("Mixed.case name", 4, Port=0)
+    source.add("İx", 5)
     source.put("agent/service/register", {"Name": "own", "Port": 81, "Check": {"TTL": "1h"}})
     Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
 
     def agree():
-        for name in ("web", "mixed.case%20name", "own"):
+        for name in ("web", "mixed.case%20name", "%C4%B0x", "own"):
             eventually(lambda: seen(source.url, name) == seen(f"http://{node}", name) != [])
             assert seen(source.url, name, "passing") == seen(f"http://{node}", name, "passing")
 
     agree()
-    assert listed(node, "web", status=1) == ["web-1@m1~mirror", "web-3@m3~mirror"]
+    assert listed(node, "web", status=1) == [f"web-{n}@m{n}~mirror.sh001" for n in (1, 3)]
     assert dig(dns, "blue.web.service.consul") == ["10.2.0.1"]
     assert "<ipAddr>10.2.0.1</ipAddr>" in get(f"http://{node}/eureka/apps/WEB/web-1@m1")
     assert "web-1" in get(f"http://{node}/v1/catalog/node/m1")
@@ -101,9 +102,11 @@ def test_clients_get_the_same_services_from_both(programs, source, tmp_path):
 def test_a_dry_run_shows_the_differences_and_changes_nothing(programs, source, node):
     for number in (1, 2):
         source.add("web", number)
+    # The anonymous token sees nothing, which proves nothing.
+    assert run("consul", source.url, node, "--dry-run").returncode == 3
     first = run("consul", source.url, node, "--dry-run", env=AS_ADMIN)
     assert (first.returncode, first.stdout.splitlines()) == (
-        1, ["+ dev web sh001 web-1@m1~mirror", "+ dev web sh001 web-2@m2~mirror"])
+        1, ["+ dev web sh001 web-1@m1~mirror.sh001", "+ dev web sh001 web-2@m2~mirror.sh001"])
     assert listed(node, "web") == []
     mirror = Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
     eventually(lambda: run("consul", source.url, node, "--dry-run", env=AS_ADMIN).returncode == 0)
@@ -112,12 +115,16 @@ def test_a_dry_run_shows_the_differences_and_changes_nothing(programs, source, n
     source.remove("web", 2)
     changed, gone = run("consul", source.url, node, "--dry-run", env=AS_ADMIN).stdout.splitlines()
     assert 'metadata.color null -> "red"' in changed and gone.startswith("- dev web sh001 web-2")
-    # The anonymous token sees nothing, which proves nothing.
     blind = run("consul", source.url, node, "--dry-run")
     assert (blind.returncode, blind.stdout) == (3, "")
     source.stop()
     assert run("consul", source.url, node, "--dry-run", env=AS_ADMIN).returncode == 3
-    assert run("consul", source.url, node, "--prune", "--dc", "sh001").returncode == 0
+    prune = ("consul", source.url, node, "--prune", "--name", "sh001")
+    refused = run(*prune)
+    assert (refused.returncode, refused.stdout.count("~mirror")) == (1, 2)
+    assert "wbe matches no copy" in run(*prune, "--force", "--service", "web,wbe").stderr
+    assert len(listed(node, "web")) == 2
+    assert run(*prune, "--force").returncode == 0
     assert listed(node, "web") == []
 
 
@@ -125,9 +132,10 @@ def test_a_provider_that_moves_is_listed_once_at_every_moment(programs, source, 
     listener = socket.create_server(("127.0.0.1", 0), backlog=4096)
     port = listener.getsockname()[1]
     source.add("web", Address="127.0.0.1", Port=port)
+    source.add("other", 2)
     mirrors = [Mirror(programs, "consul", source.url, node, env=AS_ADMIN) for _ in range(2)]
     eventually(lambda: listed(node, "web"))
-    own = {"Name": "web", "ID": "other-id", "Address": "127.0.0.1", "Port": port,
+    own = {"Name": "web", "ID": "web-1", "Address": "127.0.0.1", "Port": port,
            "Check": {"TCP": f"127.0.0.1:{port}", "Interval": "1s"}}
     agent = f"http://{node}/v1/agent/service"
 
@@ -137,15 +145,15 @@ def test_a_provider_that_moves_is_listed_once_at_every_moment(programs, source, 
 
     with Reader(states, [{"passing"}]):
         assert status_of("PUT", f"{agent}/register", own) == 200
-        assert listed(node, "web") == ["other-id@127.0.0.1"]
+        assert listed(node, "web") == ["web-1@127.0.0.1"]
         assert run("consul", source.url, node, "--dry-run", env=AS_ADMIN).returncode == 0
-        assert status_of("PUT", f"{agent}/deregister/other-id") == 200
-        assert listed(node, "web") == ["web-1@m1~mirror"]
+        assert status_of("PUT", f"{agent}/deregister/web-1") == 200
+        assert listed(node, "web") == ["web-1@m1~mirror.sh001"]
         register(node, "web", "native", f"grpc://127.0.0.1:{port}", "dev", "sh001")
         source.remove("web")
-        eventually(lambda: all(each.gauge("instances") == 0 for each in mirrors))
+        eventually(lambda: all(each.gauge("instances") == 1 for each in mirrors))
         eventually(lambda: run("consul", source.url, node, "--dry-run", env=AS_ADMIN).stdout
-                   == "no differences in 0 instances\n")
+                   == "no differences in 1 instance\n")
     assert listed(node, "web") == ["native"]
 
 
@@ -153,12 +161,54 @@ def test_a_provider_that_crashes_and_goes_back_is_found_again(programs, source, 
     source.add("web")
     Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
     eventually(lambda: listed(node, "web"))
+    own, copy = ["web-1@10.1.0.1"], ["web-1@m1~mirror.sh001"]
     assert status_of("PUT", f"http://{node}/v1/agent/service/register", {
-        "Name": "web", "Address": "10.1.0.1", "Port": 80,
+        "Name": "web", "ID": "web-1", "Address": "10.1.0.1", "Port": 80,
         "Check": {"TTL": "1s", "Status": "passing"}}) == 200
-    eventually(lambda: listed(node, "web", status=1) == [], 30)
-    source.add("web", Tags=["back"])
-    eventually(lambda: listed(node, "web", status=1) == ["web-1@m1~mirror"])
+    with Reader(lambda: listed(node, "web"), own, copy):
+        eventually(lambda: listed(node, "web", status=1) == [], 30)
+        source.add("web", status="critical")
+        eventually(
+            lambda: run("consul", source.url, node, "--dry-run", env=AS_ADMIN).returncode == 0)
+        assert listed(node, "web") == own
+        source.add("web")
+        eventually(lambda: listed(node, "web", status=1) == copy)
+
+
+@pytest.mark.parametrize("port", [0, 80])
+def test_a_provider_that_moves_leaves_its_neighbour_listed(programs, source, node, port):
+    for number in (1, 2):
+        source.add("db", number, Address="10.2.0.1", Port=port)
+    Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
+    eventually(lambda: len(listed(node, "db")) == 2)
+    assert status_of("PUT", f"http://{node}/v1/agent/service/register", {
+        "Name": "db", "ID": "db-1", "Address": "10.2.0.1", "Port": port}) == 200
+    assert listed(node, "db") == ["db-1@10.2.0.1", "db-2@m2~mirror.sh001"]
+
+
+def test_two_sources_with_the_same_names_stay_apart(programs, source, node):
+    second = Source(programs)
+    source.add("web", Address="10.2.0.1")
+    second.add("web", Address="10.3.0.1", status="critical")
+    Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
+    Mirror(programs, "consul", second.url, node, "--name", "b", env=AS_ADMIN)
+    eventually(lambda: listed(node, "web") == ["web-1@m1~mirror.b", "web-1@m1~mirror.sh001"])
+    assert listed(node, "web", status=1) == ["web-1@m1~mirror.sh001"]
+
+
+def test_a_selected_service_that_has_gone_meanwhile_is_removed(programs, source, node):
+    source.add("web")
+    source.add("other", 2)
+    first = Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
+    eventually(lambda: listed(node, "web") and listed(node, "other"))
+    first.process.kill()
+    source.remove("web")
+    mirror = Mirror(
+        programs, "consul", source.url, node, "--service", "web", "--keep-missing", "1s",
+        env=AS_ADMIN)
+    mirror.says("keeping 1 instance ")
+    eventually(lambda: listed(node, "web") == [])
+    assert listed(node, "other")
 
 
 def test_a_source_that_stops_and_restarts_empty_removes_nothing(programs, source, node):
@@ -185,7 +235,7 @@ def test_a_source_without_a_leader_removes_nothing(programs, node, tmp_path):
         "Name": "web", "Port": 80}) == 200
     mirror = Mirror(programs, "consul", url, node, "--keep-missing", "1s", env=AS_ADMIN)
     eventually(lambda: listed(node, "web"), 30)
-    with Reader(lambda: listed(node, "web"), ["web@client~mirror"]):
+    with Reader(lambda: listed(node, "web"), ["web@client~mirror.sh001"]):
         server.process.kill()
         mirror.says("HTTP status 500", 60)
 
@@ -203,7 +253,7 @@ def test_a_denied_read_removes_nothing(programs, source, node, tmp_path, rules):
     flags = ("--token-file", token, "--keep-missing", "1s")
     mirror = Mirror(programs, "consul", source.url, node, *flags)
     eventually(lambda: listed(node, "web") and listed(node, "other"))
-    with Reader(lambda: listed(node, "web"), ["web-1@m1~mirror"]):
+    with Reader(lambda: listed(node, "web"), ["web-1@m1~mirror.sh001"]):
         source.put(f"acl/policy/{policy['ID']}", {"Name": "mirror", "Rules": rules})
         source.add("web", Tags=["unseen"])
         mirror.says("web cannot be read")
@@ -213,7 +263,7 @@ def test_a_denied_read_removes_nothing(programs, source, node, tmp_path, rules):
             "Service": "other", "ID": "next", "Port": 81}})
         source.remove("other", 2)
         Mirror(programs, "consul", source.url, node, *flags)
-        eventually(lambda: listed(node, "other") == ["next@m2~mirror"], 30)
+        eventually(lambda: listed(node, "other") == ["next@m2~mirror.sh001"], 30)
 
 
 def test_services_are_selected_and_a_bad_record_is_named_once(programs, source, node):
@@ -226,7 +276,7 @@ def test_services_are_selected_and_a_bad_record_is_named_once(programs, source, 
         env=AS_ADMIN)
     eventually(lambda: listed(node, "shop-pay") and listed(node, "web"))
     source.add("web", 4)
-    eventually(lambda: listed(node, "web") == ["web-1@m1~mirror", "web-4@m4~mirror"])
+    eventually(lambda: listed(node, "web") == [f"web-{n}@m{n}~mirror.sh001" for n in (1, 4)])
     assert listed(node, "db") == []
     for text in ("web-2 on m2 is not mirrored", "web-3@m3", "--service tpyo matches no"):
         mirror.says(text)

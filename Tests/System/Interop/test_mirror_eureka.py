@@ -105,7 +105,8 @@ def test_clients_get_the_same_apps_from_both(programs, node):
         eventually(lambda: at(node) == seen(recorded(case)))
         assert run("eureka", eureka.url, node, "--dry-run").returncode == 0
         for each in instances(recorded(case)):
-            is_up = f"{each['instanceId']}~mirror" in listed(node, each["app"].lower(), status=1)
+            serving = listed(node, each["app"].lower(), status=1)
+            is_up = f"{each['instanceId']}~mirror.eureka" in serving
             assert is_up == (each["status"] == "UP")
     eureka.play("after expiry")
     gone = instances(recorded("after expiry", "/eureka/apps/delta"))[0]["instanceId"]
@@ -124,6 +125,7 @@ def test_a_restarted_server_removes_nothing_until_it_has_refilled(programs, node
         mirror.says("HTTP status 401")
         eureka.play("just restarted, while shop-1 lives")
         mirror.says("keeping 3 instances")
+        assert run("eureka", eureka.url, node, "--dry-run").returncode == 3
         # A read takes a second, so the server has been empty for longer than copies are kept.
         eureka.await_reads(8)
         eureka.play("restarted, shop-1 has registered again")
@@ -153,7 +155,7 @@ def test_a_provider_registers_although_its_copy_is_listed(programs, node):
     eventually(lambda: len(at(node)) == 2)
     assert "go-1" not in at(node) and at(node)["shop-1"][0] == {"zone": "b"}
     url = f"http://{node}/eureka/apps/SHOP/shop-1"
-    with Reader(lambda: listed(node, "shop"), ["shop-1~mirror"], ["shop-1"]):
+    with Reader(lambda: listed(node, "shop"), ["shop-1~mirror.eureka"], ["shop-1"]):
         moved = json.dumps({"instance": own | {"ipAddr": "10.9.9.9", "hostName": "10.9.9.9"}})
         headers = {"Content-Type": "application/json"}
         assert send(node, "POST", "/eureka/apps/SHOP", moved, headers).status == 204
@@ -162,7 +164,7 @@ def test_a_provider_registers_although_its_copy_is_listed(programs, node):
         assert [each["actionType"] for each in delta if each["app"] == "SHOP"] == ["ADDED"]
         assert status_of("DELETE", url) == 200
     assert status_of("GET", url) == status_of("PUT", url) == 404
-    assert listed(node, "shop") == ["shop-1~mirror"]
+    assert listed(node, "shop") == ["shop-1~mirror.eureka"]
 
 
 def test_a_record_that_cannot_be_mirrored_is_named_once_and_stops_no_other(programs, node):
@@ -172,7 +174,7 @@ def test_a_record_that_cannot_be_mirrored_is_named_once_and_stops_no_other(progr
         shop(instanceId="large", metadata={"text": "x" * 70_000}),
         shop(instanceId="reserved", metadata={"discovery.check": "http://10.0.0.9/"}))
     mirror = Mirror(programs, "eureka", eureka.url, node)
-    eventually(lambda: listed(node, "shop") == ["reserved~mirror", "shop-1~mirror"])
+    eventually(lambda: listed(node, "shop") == ["reserved~mirror.eureka", "shop-1~mirror.eureka"])
     assert "10.0.0.9" not in get(f"http://{node}/discovery/fetch?appid=shop&env=dev&status=3")
     eureka.await_reads(3)
     assert [mirror.mentions(name) for name in ("no-port", "large~", "SHOP reserved")] == [1, 1, 1]
@@ -186,18 +188,19 @@ def test_the_password_and_the_ca(node, tmp_path):
         "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, key)
-    eureka = Eureka("empty", context)
+    eureka = Eureka("several", context)
     eureka.login = "Basic " + base64.b64encode(b"admin:p@ss:w/rd").decode()
     password.write_bytes(b"\xef\xbb\xbfp@ss:w/rd\r\n")
 
     def attempt(login, *more):
+        """1: the mirror has read the instances, which the node lacks."""
         result = run("eureka", eureka.url.replace("//", f"//{login}@"), node, "--dry-run", *more)
         assert "w/rd" not in result.stderr
         return result.returncode
 
-    assert attempt("admin:p%40ss:w%2Frd", "--ca", certificate) == 0
-    assert attempt("admin:p@ss:w/rd", "--ca", certificate) == 0
-    assert attempt("admin", "--password-file", password, "--ca", certificate) == 0
+    assert attempt("admin:p%40ss:w%2Frd", "--ca", certificate) == 1
+    assert attempt("admin:p@ss:w/rd", "--ca", certificate) == 1
+    assert attempt("admin", "--password-file", password, "--ca", certificate) == 1
     assert attempt("admin:wrong-w/rd", "--ca", certificate) == 3
     assert attempt("admin:p@ss:w/rd") == 3
 

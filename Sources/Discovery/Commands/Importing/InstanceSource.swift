@@ -41,6 +41,7 @@ protocol InstanceSource {
     mutating func follow(within time: TimeSpan, _ take: (Part) -> Void) throws(CommandFailure)
         -> SourceNews
     /// False for an app whose instances the source cannot see, so that their absence means nothing.
+    /// A source that can lose its data covers no app while it lists nothing.
     func covers(_ app: String) -> Bool
     /// What is wrong with single records or with the flags. The log has each problem once.
     mutating func takeProblems() -> [String]

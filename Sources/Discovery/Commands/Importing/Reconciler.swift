@@ -18,6 +18,7 @@ struct Reconciler<Claim: InstanceClaim> {
     /// False until the source has yielded a part, because it may be the wrong source.
     private var mayRemove: Bool
     private var absences: Absences
+    private let isInScope: (String) -> Bool
     private var parts: [String: [ImportKey]] = [:]
     private var members: [ImportKey: [(part: String, claim: Claim)]] = [:]
     private var changed: Set<ImportKey> = []
@@ -38,9 +39,13 @@ struct Reconciler<Claim: InstanceClaim> {
     private(set) var refused: Set<ImportKey> = []
     private(set) var conflicts = WriteConflicts()
 
-    /// `patience`: see `Absences`.
-    init(allowsMassCancel: Bool, patience: TimeSpan = .zero) {
+    /// `patience`: see `Absences`. `isInScope`: false for an app that the reconciler leaves alone.
+    init(
+        allowsMassCancel: Bool, patience: TimeSpan = .zero,
+        isInScope: @escaping (String) -> Bool = { _ in true }
+    ) {
         (mayRemove, absences) = (allowsMassCancel, Absences(patience: patience))
+        self.isInScope = isInScope
     }
 
     var wantedCount: Int { members.count }
@@ -98,16 +103,15 @@ struct Reconciler<Claim: InstanceClaim> {
         if !exchange(&mayRemove, with: true), isListComplete { removeUnlisted(at: now) }
     }
 
-    /// Called with the time for which the source has been responding. A source that lists nothing
-    /// has not got its providers back, so its time does not count.
+    /// Called with the time for which the source has been responding.
     mutating func countDown(by time: TimeSpan, at now: Instant, covers: (String) -> Bool) {
-        if members.isEmpty { return }
         for key in absences.countDown(by: time, covers: covers) {
             departures[key] = Departure(due: now, mayBeMoving: false)
         }
     }
 
     private mutating func noteAbsence(of key: ImportKey, mayBeMoving: Bool, at now: Instant) {
+        guard isInScope(key.app) else { return }
         guard absences.mayRemove(key) else { return absences.noteMissing(key) }
         departures[key] = Departure(due: now + Self.grace, mayBeMoving: mayBeMoving)
     }

@@ -52,12 +52,17 @@ struct ConsulAPI: Sendable {
         return index
     }
 
-    /// In lower case, because Consul ignores case. The servers themselves are left out.
+    /// Consul ignores case. Go and Swift do not agree on the case of all letters beyond ASCII.
+    static func folded(_ service: String) -> String {
+        service.map { $0.isASCII ? $0.lowercased() : String($0) }.joined()
+    }
+
+    /// Folded. The servers themselves are left out.
     func serviceNames() throws(CommandFailure) -> Set<String> {
         guard let all = try server.tree(of: try get("catalog/services")).membersIfAny else {
             throw server.failure("the response is no list of services; check the URL")
         }
-        return Set(all.map { $0.name.lowercased() }).subtracting(["consul"])
+        return Set(all.map { Self.folded($0.name) }).subtracting(["consul"])
     }
 
     /// Nil if the service is still as `last` has it. New rights change no index.

@@ -4,8 +4,9 @@ internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization
 
-/// The services of a Consul. Consul does not say which service has changed, so a sweep asks each
-/// service for its index, and reads those whose index is new. Changes of health overtake a sweep.
+/// The services of a Consul. Consul does not always say which service has changed, so a sweep asks
+/// each service for its index, and reads those whose index is new. The services that the
+/// `ConsulWatch` names overtake a sweep.
 ///
 /// An instance counts as removed if it was in one read and not in the next, with no failure between
 /// the two. After a failure, Consul may be another one that has started without data.
@@ -23,14 +24,15 @@ struct ConsulSource: MirrorSource {
     private let api: ConsulAPI
     /// Nil for a single list.
     private let watch: ConsulWatch?
-    /// By the name in lower case. A service with an obstacle has all that was last seen of it.
+    /// By the folded name. A service with an obstacle has all that was last seen of it.
     private var services: [String: Listing] = [:]
     private var problems: [String] = []
     private var urgent: Set<String> = []
     /// The rest of the present sweep, the next service last.
     private var sweep: [String] = []
     private var sweepTimes = (start: Instant.longAgo, end: Instant.longAgo)
-    private var hasCatalogChanged = false
+    private var needsSweep = false
+    private(set) var isEmpty = true
 
     private var now: Instant { Clocks.now.monotonic }
 
@@ -39,7 +41,7 @@ struct ConsulSource: MirrorSource {
     }
 
     func covers(_ app: String) -> Bool {
-        rules.selects(app) && services[app.lowercased()]?.obstacle == nil
+        !isEmpty && rules.selects(app) && services[ConsulAPI.folded(app)]?.obstacle == nil
     }
 
     var unreadableCount: Int { services.values.count { $0.obstacle != nil } }
@@ -48,10 +50,10 @@ struct ConsulSource: MirrorSource {
 
     mutating func list(heldApps: Set<String>, _ take: (Part) -> Void) throws(CommandFailure) {
         // The list is fresh, so an earlier failure only makes the last reads useless.
-        if takeNews(within: .zero) != nil { forget() }
+        if takeNews(within: .zero)?.failure != nil { forget() }
         do throws(CommandFailure) {
             problems = []
-            try beginSweep(with: heldApps.map { $0.lowercased() })
+            try beginSweep(with: heldApps.map(ConsulAPI.folded))
             while !sweep.isEmpty { for part in try readSlice(yieldsAll: true) { take(part) } }
         } catch {
             forget()
@@ -64,13 +66,12 @@ struct ConsulSource: MirrorSource {
     {
         do throws(CommandFailure) {
             let isIdle = sweep.isEmpty && urgent.isEmpty
-            if let failure = takeNews(within: isIdle ? min(time, nextSweep - now) : .zero) {
-                throw failure
-            }
+            let news = takeNews(within: isIdle ? min(time, nextSweep - now) : .zero)
+            if let failure = news?.failure { throw failure }
             if sweep.isEmpty, nextSweep <= now {
                 try beginSweep()
             } else if sweep.isEmpty, urgent.isEmpty {
-                return .nothing
+                return news == nil ? .nothing : .heard
             }
             for part in try readSlice(yieldsAll: false) { take(part) }
             return .heard
@@ -80,29 +81,29 @@ struct ConsulSource: MirrorSource {
         }
     }
 
-    /// However busy Consul is, sweeps take at most half of the time.
+    /// However busy Consul is, sweeps take at most half of the time, and a twentieth at rest.
     private var nextSweep: Instant {
         let length = sweepTimes.end - sweepTimes.start
-        return sweepTimes.end + max(length, hasCatalogChanged ? .zero : Self.sweepInterval)
+        return sweepTimes.end + (needsSweep ? length : max(20 * length, Self.sweepInterval))
     }
 
     private mutating func forget() { (services, sweep, urgent) = ([:], [], []) }
 
-    /// Returns the failure of a blocking query.
-    private mutating func takeNews(within time: TimeSpan) -> CommandFailure? {
+    private mutating func takeNews(within time: TimeSpan) -> ConsulWatch.News? {
         guard let news = watch?.take(within: time) else { return nil }
-        hasCatalogChanged = hasCatalogChanged || news.hasCatalogChanged
+        needsSweep = needsSweep || news.needsSweep
         urgent.formUnion(news.services.filter { rules.selects($0) && $0 != "consul" })
         if !news.machines.isEmpty {
             urgent.formUnion(services.filter { !$1.machines.isDisjoint(with: news.machines) }.keys)
         }
-        return news.failure
+        return news
     }
 
     /// Services that have come or gone are read first.
     private mutating func beginSweep(with others: [String] = []) throws(CommandFailure) {
-        (hasCatalogChanged, sweepTimes) = (false, (now, now))
+        (needsSweep, sweepTimes) = (false, (now, now))
         let listed = try api.serviceNames()
+        isEmpty = listed.isEmpty
         problems += rules.problems(among: listed)
         let all = listed.union(services.keys).union(others).filter(rules.selects)
         let usual = all.filter { listed.contains($0) && services[$0] != nil }
@@ -121,7 +122,7 @@ struct ConsulSource: MirrorSource {
         for name in emptied.isEmpty ? [] : try api.serviceNames().intersection(emptied) {
             read[name]?.obstacle = ConsulAPI.denial
         }
-        if let failure = takeNews(within: .zero) { throw failure }
+        if let failure = takeNews(within: .zero)?.failure { throw failure }
         if isOfSweep { sweepTimes.end = now }
         return names.compactMap { name in
             if let listing = read[name] { return replace(name, by: listing) }

@@ -1,49 +1,51 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 import Glibc
 internal import Synchronization
 
-/// Three blocking queries, however many services there are. The two about checks tell whose health
-/// has changed. The one about the catalog tells only that some service has changed.
+/// Two blocking queries, however many services there are. The list of checks tells which service
+/// has changed its health, or the tags or the number of its checked instances. The catalog tells
+/// only that some service has changed.
 final class ConsulWatch: Sendable {
     struct News {
-        var hasCatalogChanged = false
-        /// In lower case.
+        var needsSweep = false
+        /// Folded.
         var services: Set<String> = []
         var machines: Set<String> = []
         /// After a failure, Consul may have lost its data.
         var failure: CommandFailure?
     }
 
-    /// A check in a state, as long as it stays the same.
     private struct Check: Hashable {
         let machine: String
         let service: String
         let id: String
-        let index: Int64
+        let status: String
+        let tags: [String]
     }
 
     private static let catalog = "catalog/services"
-    private static let holdSeconds = 60
+    /// Below the usual time-outs of proxies, also with the jitter that Consul adds.
+    private static let holdSeconds = 25
     /// A busy Consul ends every query at once.
-    private static let pauseMicroseconds: UInt32 = 200_000
+    private static let pause = 200 * TimeSpan.millisecond
 
     private let news = Mutex<News?>(nil)
     private let arrival = DispatchSemaphore(value: 0)
 
     /// Runs until the process ends.
     init(_ api: ConsulAPI) {
-        for path in [Self.catalog, "health/state/critical", "health/state/warning"] {
+        for path in [Self.catalog, "health/state/any"] {
             DispatchQueue(label: "discovery.mirror").async { self.follow(path, api) }
         }
     }
 
-    /// What has happened since the last call.
-    func take(within time: TimeSpan) -> News {
+    /// What has happened since the last call. Nil if no query has ended.
+    func take(within time: TimeSpan) -> News? {
         let end = DispatchTime.now() + .nanoseconds(Int(max(.zero, time).nanoseconds))
-        guard arrival.wait(timeout: end) == .success else { return News() }
-        return news.withLock { $0.take() } ?? News()
+        return arrival.wait(timeout: end) == .success ? news.withLock { $0.take() } : nil
     }
 
     private func note(_ change: (inout News) -> Void) {
@@ -63,14 +65,19 @@ final class ConsulWatch: Sendable {
                 let response = try api.get(path, query, seconds: Self.holdSeconds + 15)
                 let new = max(1, try api.index(of: response))
                 if new < index { throw api.server.failure("its index has gone back") }
-                if path != Self.catalog {
+                let began = Clocks.now.monotonic
+                var changed: Set<Check> = []
+                if path != Self.catalog, new != index {
                     let present = Self.checks(in: try api.server.tree(of: response))
-                    note(exchange(&checks, with: present).symmetricDifference(present))
-                } else if new != index {
-                    note { $0.hasCatalogChanged = true }
+                    changed = exchange(&checks, with: present).symmetricDifference(present)
                 }
+                // A first response has nothing to be compared with.
+                note(
+                    index == 0 ? [] : changed,
+                    needsSweep: index == 0 || (path == Self.catalog && new != index))
                 index = new
-                usleep(Self.pauseMicroseconds)
+                let pause = Self.pause + 2 * (Clocks.now.monotonic - began)
+                usleep(UInt32(min(pause, .minute) / .millisecond * 1_000))
             } catch {
                 index = 0
                 note { $0.failure = error }
@@ -79,8 +86,9 @@ final class ConsulWatch: Sendable {
         }
     }
 
-    private func note(_ changed: Set<Check>) {
+    private func note(_ changed: Set<Check>, needsSweep: Bool) {
         note { news in
+            news.needsSweep = news.needsSweep || needsSweep
             news.machines.formUnion(changed.filter(\.service.isEmpty).map(\.machine))
             news.services.formUnion(changed.filter { !$0.service.isEmpty }.map(\.service))
         }
@@ -90,8 +98,9 @@ final class ConsulWatch: Sendable {
         Set(
             tree.items.map {
                 Check(
-                    machine: $0["Node"].text, service: $0["ServiceName"].text.lowercased(),
-                    id: $0["CheckID"].text, index: $0["ModifyIndex"].integer)
+                    machine: $0["Node"].text, service: ConsulAPI.folded($0["ServiceName"].text),
+                    id: $0["CheckID"].text, status: $0["Status"].text,
+                    tags: $0["ServiceTags"].items.map(\.text))
             })
     }
 }

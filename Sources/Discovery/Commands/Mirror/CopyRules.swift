@@ -8,6 +8,8 @@ struct CopyRules: Sendable {
 
     /// In lower case, each a name or a prefix with a star behind it. Empty: all services.
     let selection: [String]
+    /// See `MirroredCopy`.
+    let suffix: String
     /// The zones in which a record may place itself.
     var namedZones: Set<String> = []
     /// The zone of all other records.
@@ -17,10 +19,19 @@ struct CopyRules: Sendable {
         selection.isEmpty || selection.contains { Self.matches(service, $0) }
     }
 
-    /// Names each `--service` that selects none of the source's services.
-    func problems(among services: some Collection<String>) -> [String] {
+    /// Each `--service` that selects none of these services.
+    func unmatched(among services: some Collection<String>) -> [String] {
         selection.filter { pattern in !services.contains { Self.matches($0, pattern) } }
-            .map { "--service \($0) matches no service that the mirror can see" }
+    }
+
+    /// `services`: all that the source lists.
+    func problems(among services: some Collection<String>) -> [String] {
+        if services.isEmpty {
+            return ["the source lists no service; if it has some, check the credentials"]
+        }
+        return unmatched(among: services).map {
+            "--service \($0) matches no service that the mirror can see"
+        }
     }
 
     /// Nil for a record that cannot be mirrored. `title` names the record in `problems`.
@@ -48,12 +59,12 @@ struct CopyRules: Sendable {
         guard KeyField.isSound(app.span), ![Node.nodesAppID, MachineRecords.appID].contains(app)
         else { throw Rejection("its name is not allowed for an app") }
         var name = record.hostname
-        if name.utf8.count + MirroredCopy.suffix.utf8.count > KeyField.bytesMax {
+        if name.utf8.count + suffix.utf8.count > KeyField.bytesMax {
             let hash = ByteHash.common.wide(record.hostname.utf8.span)
-            name = "\(String(name.unicodeScalars.prefix(50)))-\(String(hash, radix: 16))"
+            name = "\(String(name.unicodeScalars.prefix(40)))-\(String(hash, radix: 16))"
         }
         let named = record.zone.flatMap { namedZones.contains($0) ? $0 : nil }
-        return ImportKey(app: record.app, zone: named ?? zone, hostname: name + MirroredCopy.suffix)
+        return ImportKey(app: record.app, zone: named ?? zone, hostname: name + suffix)
     }
 
     private static func instance(of record: ForeignRecord) -> WantedInstance {
@@ -71,11 +82,13 @@ struct CopyRules: Sendable {
 protocol MirrorSource: InstanceSource where Claim == WantedInstance {
     /// The services of the last list that were seen only in part, or not at all.
     var unreadableCount: Int { get }
+    /// Whether the last list had no service, not even one that is not selected.
+    var isEmpty: Bool { get }
 }
 
 extension MirrorSource {
     var adviceOnConflicts: String {
-        "give all mirrors of one registry the same flags, and mirrors of others another name"
+        "give all mirrors of one registry the same flags, and mirrors of others another --name"
     }
 
     func explanation(ofKept count: Int) -> String {

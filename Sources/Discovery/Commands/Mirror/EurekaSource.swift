@@ -22,6 +22,7 @@ struct EurekaSource: MirrorSource {
     private static let listInterval = 5 * TimeSpan.second
 
     let unreadableCount = 0
+    private(set) var isEmpty = true
     private let rules: CopyRules
     private let server: SourceServer
     private var problems: [String] = []
@@ -34,7 +35,7 @@ struct EurekaSource: MirrorSource {
 
     init(_ server: SourceServer, _ rules: CopyRules) { (self.server, self.rules) = (server, rules) }
 
-    func covers(_ app: String) -> Bool { rules.selects(app) }
+    func covers(_ app: String) -> Bool { !isEmpty && rules.selects(app) }
 
     mutating func takeProblems() -> [String] { exchange(&problems, with: []) }
 
@@ -93,7 +94,9 @@ struct EurekaSource: MirrorSource {
 
     private mutating func readList() throws(CommandFailure) -> (String, [CopyRules.Copy]) {
         let (hash, apps) = try apps(in: try server.get("/apps", seconds: 60))
-        var found = rules.problems(among: apps.map { $0["name"].text })
+        let names = apps.filter { !Self.items($0["instance"]).isEmpty }.map { $0["name"].text }
+        isEmpty = names.isEmpty
+        var found = rules.problems(among: names)
         let copies = apps.flatMap { Self.items($0["instance"]) }
             .compactMap { copy(of: $0, problems: &found) }
         problems = found

@@ -44,14 +44,15 @@ struct Mirror {
         }
     }
 
-    /// `name`: the value of `Imports.sourceKey`. `sourceZone`: the zone that all records name.
+    /// `name`: that of the source. `sourceZone`: the zone that all records name.
     func run(
         as name: String, inZone sourceZone: String?, _ makeSource: (CopyRules) -> some MirrorSource
     ) throws(CommandFailure) {
-        var rules = CopyRules(selection: options.selection)
+        var rules = CopyRules(selection: options.selection, suffix: MirroredCopy.suffix(for: name))
         let env = try patiently { () throws(CommandFailure) in try options.env.value(at: registry) }
+        let name = "mirror/\(name)"
         let target = ImportedInstances(registry: registry, env: env, source: name)
-        if options.prune { return try ImportedInstances.prune([target]) { rules.selects($0.app) } }
+        if options.prune { return try prune(target, rules) }
         try patiently { () throws(CommandFailure) in
             try server.refuseIfNode()
             try place(&rules, preferring: sourceZone)
@@ -63,7 +64,8 @@ struct Mirror {
         let patience = options.keepMissing.milliseconds * TimeSpan.millisecond
         var importer = Importer(
             source: makeSource(rules), target: target, lag: try LagWatch(target), metrics: figures,
-            reconciler: Reconciler(allowsMassCancel: false, patience: patience))
+            reconciler: Reconciler(
+                allowsMassCancel: false, patience: patience, isInScope: rules.selects))
         withExtendedLifetime(group) { importer.run() }
     }
 
@@ -90,12 +92,40 @@ struct Mirror {
         (rules.namedZones, rules.zone) = (zones, zone)
     }
 
+    private func copies(in target: ImportedInstances) throws(CommandFailure) -> [ImportKey:
+        WantedInstance]
+    {
+        if let held = try target.read() { return held }
+        throw .unreachable("the node has just started; try again in a minute")
+    }
+
+    /// A copy that takes traffic stands for a provider that has not moved.
+    private func prune(_ target: ImportedInstances, _ rules: CopyRules) throws(CommandFailure) {
+        let held = try copies(in: target)
+        let apps = Set(held.keys.map(\.app))
+        if let pattern = rules.unmatched(among: apps).first {
+            throw .nothing("--service \(pattern) matches no copy, so nothing is deregistered")
+        }
+        var serving: [String] = []
+        for app in options.force ? [] : apps.filter(rules.selects).sorted() {
+            let rows = try registry.listing(API.AppName(env: target.env, appid: app).fields).rows
+            serving += rows.map(\.instance).filter {
+                $0.isUp && $0.metadata[Imports.sourceKey] == target.source
+            }.map(\.title)
+        }
+        if serving.isEmpty {
+            return try ImportedInstances.prune([target]) { rules.selects($0.app) }
+        }
+        try CommandOutput.show(serving)
+        throw .nothing(
+            "these copies take traffic, so nothing is deregistered: move their providers, or give "
+                + "--force")
+    }
+
     private func compare(_ source: some MirrorSource, with target: ImportedInstances)
         throws(CommandFailure)
     {
-        guard let held = try target.read() else {
-            throw .unreachable("the node has just started; try again in a minute")
-        }
+        let held = try copies(in: target)
         var (source, reconciler) = (source, Reconciler<WantedInstance>(allowsMassCancel: false))
         reconciler.beginRound(from: held)
         try source.list(heldApps: reconciler.registeredApps) {
@@ -107,6 +137,7 @@ struct Mirror {
             .map { (title: "\(target.env) \($0.app) \($0.zone) \($0.hostname)", change: $1) }
             .sorted { $0.title < $1.title }.map { $0.change.text(for: $0.title) }
         try CommandOutput.show(lines)
+        if source.isEmpty { throw .unreachable("nothing could be compared") }
         if source.unreadableCount > 0 {
             throw .unreachable("\(many(source.unreadableCount, "service")) could not be compared")
         }

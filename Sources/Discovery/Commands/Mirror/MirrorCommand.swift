@@ -14,7 +14,7 @@ struct MirrorCommand: ParsableCommand {
 
     fileprivate static let exitCodes = """
         EXIT CODES
-          0 done   1 --dry-run has found differences, or --prune no copy
+          0 done   1 --dry-run has found differences, or --prune has removed nothing
           2 refused by the registry   3 a node or the source cannot be read
           4 a file or setting is wrong   64 wrong usage
         """
@@ -61,12 +61,13 @@ struct ConsulMirrorCommand: ClientCommand {
         server.token = file.map { .file($0) } ?? Environment["CONSUL_HTTP_TOKEN"].map { .text($0) }
         let mirror = try Mirror(options, reading: &server)
         var datacenter = dc?.lowercased() ?? ""
-        if dc == nil {
+        // The copies of a Consul that is gone can still be removed by their name.
+        if dc == nil, !options.prune || options.name == nil {
             datacenter = try mirror.patiently { () throws(CommandFailure) in
                 try ConsulAPI.ownDatacenter(of: server)
             }
         }
-        try mirror.run(as: "consul/\(datacenter)", inZone: datacenter) { rules in
+        try mirror.run(as: options.name ?? datacenter, inZone: datacenter) { rules in
             let api = ConsulAPI(server: server, datacenter: datacenter)
             return ConsulSource(api, rules, isFollowing: options.isFollowing)
         }
@@ -94,21 +95,14 @@ struct EurekaMirrorCommand: ClientCommand {
             "One URL of defaultZone, like http://10.0.0.1:8761/eureka.", valueName: "url"))
     var url: String
 
-    @Option(
-        help: ArgumentHelp(
-            "Name of the Eureka cluster. Each cluster in one env needs its own name.",
-            valueName: "name"))
-    var name = "default"
-
     @OptionGroup var access: SourceOptions
 
     @OptionGroup var options: MirrorOptions
 
-    func validate() throws { try MirrorOptions.check(name: name, of: "--name") }
-
     func carryOut() throws(CommandFailure) {
         var server = try access.server("Eureka", at: url, variables: nil)
+        server.asksForGzip = true
         let mirror = try Mirror(options, reading: &server)
-        try mirror.run(as: "eureka/\(name)", inZone: nil) { EurekaSource(server, $0) }
+        try mirror.run(as: options.name ?? "eureka", inZone: nil) { EurekaSource(server, $0) }
     }
 }

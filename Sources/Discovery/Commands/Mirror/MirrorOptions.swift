@@ -12,6 +12,14 @@ struct MirrorOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
+            Name of the source. Each source in one env needs its own name. Default: Consul's data \
+            centre, or eureka.
+            """, valueName: "name"))
+    var name: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
             Zone of the copies. Default: the zone with the name of Consul's data centre, else the \
             environment variable ZONE, else the cluster's only zone. A Eureka instance whose \
             metadata names a zone of the cluster joins that zone.
@@ -35,6 +43,9 @@ struct MirrorOptions: ParsableArguments {
     @Flag(help: "Deregister the copies of this source, and exit.")
     var prune = false
 
+    @Flag(help: "With --prune, also deregister the copies that take traffic.")
+    var force = false
+
     @OptionGroup var env: EnvOptions
 
     @OptionGroup var nodes: NodeOptions
@@ -48,6 +59,8 @@ struct MirrorOptions: ParsableArguments {
 
     func validate() throws {
         if dryRun, prune { throw ValidationError("Give --dry-run or --prune, but not both.") }
+        if force, !prune { throw ValidationError("--force needs --prune.") }
+        try Self.check(name: name, of: "--name")
         // An unset variable of a script must not select all services.
         if selection.count < service.count
             || selection.contains(where: { $0.isEmpty || $0.dropLast().contains("*") })
@@ -59,7 +72,7 @@ struct MirrorOptions: ParsableArguments {
         try keepMissing.check("--keep-missing", in: 1_000...604_800_000)
     }
 
-    /// A name that becomes part of `discovery.source`.
+    /// A name that becomes part of hostnames.
     static func check(name: String?, of flag: String) throws {
         guard let name,
             !(1...63).contains(name.count)

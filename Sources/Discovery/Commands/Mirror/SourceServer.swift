@@ -24,6 +24,8 @@ struct SourceServer: Sendable {
     var token: Secret?
     var login: (user: String, password: Secret)?
     var deadline = Deadline.none
+    /// Worth the server's time only for large responses.
+    var asksForGzip = false
     private let authorities: TrustedAuthorities?
     private let transport: Transport
 
@@ -47,7 +49,7 @@ struct SourceServer: Sendable {
             timeoutMilliseconds: try deadline.share(of: seconds), replyBytesMax: Self.bytesMax)
         call.headers = [("Accept", "application/json"), ("User-Agent", "discovery-mirror")]
         call.headers += try credentials()
-        call.compress()
+        if asksForGzip { call.compress() }
         switch transport.send(call) {
         case .failure(let cause): throw failure("\(cause)")
         case .success(let reply):

@@ -71,8 +71,9 @@ struct InstanceStory {
         guard let instance = story.instances.first else { return nil }
         let silent = instance.silentMilliseconds / 1000
         if instance.isSuperseded {
-            return "\(hostname) is a mirrored copy, and is unlisted while another instance of the "
-                + "app has its ID or its address."
+            return
+                "\(hostname) is unlisted, because another instance of the app stands for the same "
+                + "provider. One of the two is a mirrored copy."
         }
         if let finding = instance.critical {
             let state = instance.state ?? "critical"

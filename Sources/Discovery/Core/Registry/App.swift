@@ -19,7 +19,7 @@ struct App {
     /// Unlisted instances are in no zone, but only here.
     var unlisted: [InstanceKey: Instance] = [:]
     var providers: ProviderIndex?
-    /// The states of all instances, unlisted instances included, but not of superseded copies.
+    /// The states of all instances, unlisted instances included, but not of superseded instances.
     var states = StateCounts()
     /// The exclusive or of the `contentHash` of every instance in `zones`.
     private(set) var content: UInt64 = 0

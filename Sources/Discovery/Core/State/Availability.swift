@@ -8,7 +8,7 @@ package struct Conditions: Equatable, Sendable {
     package var check: Health?
     /// The checks have been silent for `remove_after`.
     package var isHidden = false
-    /// The instance is a `MirroredCopy`, and another instance is listed for its provider.
+    /// Another instance is listed for the provider, and one of the two is a `MirroredCopy`.
     package var isSuperseded = false
     package var machine: MachineRecords?
     /// The key of the traffic rule that keeps the instance out: an evacuation of its zone or its

@@ -9,7 +9,7 @@ enum Migrant {
 
     static let key = Names.instance(app: 96, zone: Host.zoneName(0), provider: 0)
     static let copies = ["a", "b"].map { zone in
-        let hostname = key.originalHostname + MirroredCopy.suffix.utf8
+        let hostname = key.originalHostname + MirroredCopy.suffix(for: "source").utf8
         guard
             let copy = InstanceKey(
                 env: Array(key.packed[key.env.range]), appid: Array(key.packed[key.appid.range]),
