@@ -23,7 +23,7 @@ APT_INSTALL := config/deps.sh
 SWIFT_SOURCES := Package.swift Sources Tests bench
 # The linters cover all scripts but those that release 1.0.0 had already.
 OLD_SCRIPTS := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
-    config/oci/image.sh %/site/app.js %/site/parts.js
+    %/site/app.js %/site/parts.js
 scripts = $(filter-out $(OLD_SCRIPTS), \
     $(shell find Sources Tests bench config -name '.build*' -prune -o -name '*.$(1)' -print))
 # The time one fuzz run may take, in seconds.
@@ -45,7 +45,7 @@ RELEASED ?= $(if $(MIXED),28647dd8,b72df83 c9872b8 28647dd8 a280235e 0cb44fe1)
 LAST_RELEASED = SWIFT='$(SWIFT)' Tests/Scripts/released.sh '$(lastword $(RELEASED))'
 UNTRIED := .build-released/untried
 # The targets that `make release-check` runs.
-PARTS := test-upgrade package-check asan tsan fuzz fuzz-files simulate mutations soak
+PARTS := test-upgrade package-check image-check asan tsan fuzz fuzz-files simulate mutations soak
 
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 # SwiftPM 6.3 fails to build tests with --disable-index-store, so the index is only kept small.
@@ -93,7 +93,8 @@ PHONY := help deps build run cluster test test-fast test-bench test-example lint
     bench-smoke asan tsan fuzz simulate mutations install install-check package image \
     package-check clean test-only test-upgrade fuzz-files soak test-interop chaos bench-release \
     trial profiled image-tools try try-build test-all test-build \
-    bench-zones release-check bench-load test-integrations last-released
+    bench-zones release-check bench-load test-integrations last-released image-check ci \
+    draft-release
 .PHONY: $(PHONY)
 
 # List the targets.
@@ -342,15 +343,33 @@ install: $(if $(FROM_TESTS),deps,build)
 package: profiled
 	BUILD_FLAGS='$(PROFILED_FLAGS)' config/debian/package.sh
 
-# Pack the package into a container image, in .build/image. Calls sudo for its last step.
-image: image-tools package
-	$(SUDO) config/oci/image.sh $(MIRROR)
+# Build the Dockerfile without Docker, into .build/image. Calls sudo.
+image:
+	@command -v buildah >/dev/null || $(APT_INSTALL) buildah
+	$(SUDO) env BUILD_IMAGE='$(BUILD_IMAGE)' RUN_IMAGE='$(RUN_IMAGE)' config/oci/image.sh $(MIRROR)
 
 image-tools:
-	@command -v mmdebstrap >/dev/null || $(APT_INSTALL) mmdebstrap
+	@for tool in buildah podman crun iptables mmdebstrap; do command -v $$tool >/dev/null || \
+	    { $(APT_INSTALL) buildah podman crun netavark aardvark-dns iptables mmdebstrap; break; }; done
 
-# Install the package in a bare Debian, and start it and the image. Needs root.
-package-check: image-tools profiled
+# Build the Dockerfile on local base images, and run compose.yaml. Needs root.
+image-check: image-tools .build-interop/installed
+	PATH='$(abspath .build-interop)/conda/bin':$$PATH SWIFT='$(SWIFT)' Tests/System/image.sh
+
+# Attach the package and the tarball to a draft release of TAG at GitHub.
+draft-release: package
+	@.build/release/discovery --version | grep -qxF 'discovery $(TAG)' || \
+	    { echo "TAG is '$(TAG)', but the program has another version." >&2; exit 1; }
+	@command -v gh >/dev/null || $(APT_INSTALL) gh
+	cd .build && gh release create '$(TAG)' --draft --notes 'See CHANGELOG.md.' \
+	    SHA256SUMS $$(cut -c 67- SHA256SUMS)
+
+# Run all that a change must pass.
+ci:
+	.ci/run
+
+# Install the package in a bare Debian, and start it. Needs root.
+package-check: profiled
 	@command -v debootstrap >/dev/null && command -v lintian >/dev/null && \
 	    command -v ip >/dev/null || $(APT_INSTALL) debootstrap lintian iproute2
 	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/System/package.sh

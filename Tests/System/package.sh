@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Builds the Debian package, and installs and starts it in a bare Debian. Does the same with the
-# tarball and the container image. Needs root, debootstrap, mmdebstrap and lintian.
+# tarball. Needs root, debootstrap and lintian.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-for tool in debootstrap mmdebstrap lintian; do
+for tool in debootstrap lintian; do
     command -v $tool >/dev/null || { echo "$tool is missing: apt install $tool" >&2; exit 1; }
 done
 export DEBFULLNAME='The Discovery authors' DEBEMAIL=discovery@packages.debian.org
@@ -11,7 +11,7 @@ package=$(config/debian/package.sh | tail -1)
 lintian --fail-on error,warning --allow-root "$package"
 
 root=$(mktemp -d)
-trap 'umount -l "$root/image/proc" "$root/proc" || true; rm -rf --one-file-system "$root"' EXIT
+trap 'umount -l "$root/proc" || true; rm -rf --one-file-system "$root"' EXIT
 suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 debootstrap --variant=minbase "$suite" "$root" ${MIRROR:+"$MIRROR"} >/dev/null
 mount -t proc proc "$root/proc"
@@ -42,18 +42,10 @@ tar -xf "$(awk '/tar.gz$/ { print ".build/" $2 }' .build/SHA256SUMS)" -C "$root/
     --strip-components 1
 chroot "$root" /usr/local/bin/discovery check-config /usr/local/share/doc/discovery/discovery.toml |
     tail -1
+Tests/System/glibc.sh "$root/usr/local/bin/discovery"
 echo "tarball: runs with the package's libraries"
 
 chroot "$root" apt-get install -y --no-install-recommends systemd >/dev/null
 unit=/lib/systemd/system/discovery.service
 chroot "$root" systemd-analyze verify "$unit"
 chroot "$root" systemd-analyze security --offline=true --threshold=25 "$unit" | tail -1
-
-image=$(config/oci/image.sh ${MIRROR:+"$MIRROR"})
-layer=$(grep -ho 'layer[^"]*","digest":"sha256:[0-9a-f]*' "$image"/blobs/sha256/* | cut -d: -f3)
-mkdir "$root/image"
-tar -C "$root/image" -xzf "$image/blobs/sha256/$layer"
-mount -t proc proc "$root/image/proc"
-try "$root/image" 10001:10001 --listen 0.0.0.0:7171 --advertise 127.0.0.1:7171 \
-    --store /var/lib/discovery
-echo "image: serves"

@@ -43,7 +43,7 @@ enum SourceTree {
     private static func read() throws -> [SourceFile] {
         let top = try FileManager.default.contentsOfDirectory(atPath: root.path)
         var paths = top.filter { name in
-            [".swift", ".md", "Makefile"].contains { name.hasSuffix($0) }
+            [".swift", ".md", ".yaml", "Makefile", "Dockerfile"].contains { name.hasSuffix($0) }
         }
         for folder in folders {
             let url = root.appending(path: folder)

@@ -35,7 +35,9 @@ import Testing
     @Test func `there are the files that are known, and no others`() {
         let nodes = (1...5).map { "cluster/node\($0).toml" }
         #expect(
-            Self.files == nodes + ["debian/discovery.toml", "discovery.toml", "production.toml"])
+            Self.files == nodes + [
+                "debian/discovery.toml", "demo/node.toml", "discovery.toml", "production.toml",
+            ])
     }
 
     @Test(arguments: files)

@@ -10,6 +10,7 @@ set -eu
 (cd "$1" && apt-get download prometheus && dpkg -x prometheus_*.deb debian && rm prometheus_*.deb)
 if command -v micromamba >/dev/null; then
     micromamba create --quiet --yes --prefix "$1/conda" --channel conda-forge \
-        consul=1.7.3 coredns etcd kubernetes-server kustomize prometheus traefik
+        actionlint consul=1.7.3 coredns docker-compose etcd kubernetes-server kustomize \
+        prometheus traefik
 fi
 touch "$1/installed"

@@ -1,0 +1,31 @@
+"""The workflows and the demo's file, as far as they can be judged without running them."""
+import re
+import subprocess
+
+import pytest
+import yaml
+
+from support import ROOT, needs
+
+WORKFLOWS = sorted((ROOT / ".github/workflows").glob("*.yml"))
+
+
+@needs("actionlint")
+def test_actionlint_passes():
+    subprocess.run(["actionlint", *WORKFLOWS], check=True)
+
+
+@pytest.mark.parametrize("name", ["ci.yml", "release.yml"])
+def test_a_workflow_only_calls_make_and_tests_the_library_with_its_packages(name):
+    jobs = yaml.safe_load((ROOT / ".github/workflows" / name).read_text())["jobs"].values()
+    lines = [step["run"].split() for job in jobs for step in job["steps"] if "run" in step]
+    called = [words for words in lines if words != ["config/deps.sh", "make"]]
+    targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text())
+    assert all(words[0] == "make" and words[1] in targets for words in called)
+    assert "test-integrations" in [words[1] for words in called]
+
+
+def test_the_demo_publishes_its_ports_on_loopback_only():
+    services = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"].values()
+    ports = [port for service in services for port in service.get("ports", [])]
+    assert ports and all(port.startswith("127.0.0.1:") for port in ports)
