@@ -23,6 +23,8 @@ let program: [Target] = [
     // TLS, and hashes of tokens.
     .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+    // Asks the name servers directly. Swift's module for glibc lacks resolv.h.
+    .target(name: "CResolver"),
     // HTTP/2, for gRPC.
     .systemLibrary(
         name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
@@ -49,7 +51,7 @@ let program: [Target] = [
     module("Filter"),
     module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
     module("Store", uses: ["CSQLite", "DiscoveryCore", "DiscoveryWire"]),
-    module("HTTP", uses: ["CLibevent", "CNghttp2", "COpenSSL", "CZlib"]),
+    module("HTTP", uses: ["CLibevent", "CNghttp2", "COpenSSL", "CResolver", "CZlib"]),
     module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"]),
     module(
         "ProtocolKit",

@@ -49,7 +49,8 @@ struct Importer<Source: InstanceSource> {
         reconciler.finishList(at: now)
         if reconciler.conflicts.isRepeating {
             log.reportOnce(
-                "something keeps undoing the writes of \(target.source): " + source.adviceOnConflicts
+                "something keeps undoing the writes of \(target.source): "
+                    + source.adviceOnConflicts
             )
         }
         // However often the nodes differ, lists take no more than a fifth of the time.

@@ -1,3 +1,4 @@
+internal import CResolver
 internal import Glibc
 internal import Synchronization
 
@@ -23,9 +24,17 @@ package enum NameLookup {
         return start(host, port: 0) { outcome in
             completion(
                 outcome.map { $0.map(\.host) }.flatMapError {
-                    empty.contains($0) ? .success([]) : .failure($0)
+                    empty.contains($0) ? confirmAbsence(of: host) : .failure($0)
                 })
         }
+    }
+
+    /// getaddrinfo reports the result of its last source. With `hosts: files dns myhostname`, as on
+    /// RHEL, a failure of the name server therefore looks like an unknown name.
+    private static func confirmAbsence(of host: String) -> Result<[String], CallFailure> {
+        guard NameSources.system.hidesFailuresOfDNS else { return .success([]) }
+        return unsafe discovery_dns_denies(host)
+            ? .success([]) : .failure(.cannotResolve(reason: "the name server fails"))
     }
 
     /// Calls `completion` on another thread. False if there is no thread for it.
@@ -36,9 +45,8 @@ package enum NameLookup {
         if threadCount.load(ordering: .relaxed) >= threadsMax { return false }
         do {
             let thread = try startThread(named: "name-lookup") {
-                let outcome = SocketAddress.lookUp(host, port: port)
+                completion(SocketAddress.lookUp(host, port: port))
                 threadCount.subtract(1, ordering: .relaxed)
-                completion(outcome)
             }
             threadCount.add(1, ordering: .relaxed)
             pthread_detach(thread)
