@@ -2,6 +2,7 @@
 #define COPENSSL_SHIM_H
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -10,7 +11,7 @@
 // Swift cannot import what OpenSSL defines as macros, so these calls are here.
 
 // For both sides of a connection. Returns 0 if memory has run out.
-static inline int discovery_ssl_configure(SSL_CTX *context) {
+static inline int discovery_ssl_configure(SSL_CTX *context, const char *ciphers) {
     SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
     // Each connection shakes hands anew. Resuming saves little without client certificates.
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
@@ -21,17 +22,34 @@ static inline int discovery_ssl_configure(SSL_CTX *context) {
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     // With this mode, one call would go on for as long as a client sends records without content.
     SSL_CTX_clear_mode(context, SSL_MODE_AUTO_RETRY);
-    // For TLS 1.2. Without ECDHE, a stolen key would open all traffic that was ever recorded.
-    if (!SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20")) return 0;
-    // The client chooses among these. Larger groups would cost tens of milliseconds.
-    return SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384");
+    return SSL_CTX_set_cipher_list(context, ciphers);
 }
 
-// Makes the handshake fail unless the other side has a certificate for this name or IP address.
-// Returns 0 if memory has run out.
+// Returns 0 if this release of OpenSSL lacks one of the groups.
+static inline int discovery_ssl_set_groups(SSL_CTX *context, const char *groups) {
+    return SSL_CTX_set1_groups_list(context, groups);
+}
+
+// Makes the handshake fail unless the other side has a certificate for this IP address, or for one
+// of the names that this was called with. Returns 0 if memory has run out.
 static inline int discovery_ssl_expect_host(SSL *session, const char *host) {
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host)) return 1;
-    return SSL_set_tlsext_host_name(session, host) && SSL_set1_host(session, host);
+    return SSL_set_tlsext_host_name(session, host) && SSL_add1_host(session, host);
+}
+
+// Whether the certificate has exactly this URI, such as a SPIFFE ID, among its names.
+static inline int discovery_ssl_has_uri(X509 *certificate, const char *uri) {
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    int found = 0;
+    for (int index = 0; !found && index < sk_GENERAL_NAME_num(names); index++) {
+        GENERAL_NAME *name = sk_GENERAL_NAME_value(names, index);
+        if (name->type != GEN_URI) continue;
+        ASN1_IA5STRING *text = name->d.uniformResourceIdentifier;
+        found = (size_t)ASN1_STRING_length(text) == strlen(uri) &&
+                !memcmp(ASN1_STRING_get0_data(text), uri, strlen(uri));
+    }
+    GENERAL_NAMES_free(names);
+    return found;
 }
 
 // ALPN: HTTP/2 only for a client that offers nothing else that a node speaks, as one of gRPC does.

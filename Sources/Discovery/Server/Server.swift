@@ -3,7 +3,7 @@ package import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// Carries out the commands `serve`, `check-config` and `token`.
+/// Carries out the commands `serve` and `check-config`.
 package enum Server {
     /// Runs a node until it is stopped. `file` is the path of the configuration, if there is one.
     /// Throws `ConfigurationProblems`, the `LoopError` that kept the node from starting, or
@@ -39,45 +39,11 @@ package enum Server {
         return loaded.effective.map(\.description)
             + (try checkSchedules(loaded.configuration.scheduler))
             + loaded.configuration.advice.map { "# advice: \($0)" }
+            + FilePermissions.warnings(about: loaded.configuration).map { "# warning: \($0)" }
             + loaded.deprecations.map { "# warning: \($0)" }
             + loaded.ignoredKeys.map {
                 "# ignored: \($0) is used by bilibili/discovery only"
             }
-    }
-
-    /// Makes a token for a principal, and the lines for the file that `auth.file` names. Throws if
-    /// the name, an app or the day is not valid there.
-    package static func makeToken(
-        for name: String, write: [String], read: [String] = [], isOperator: Bool = false,
-        expires: String? = nil
-    ) throws(ConfigurationProblems) -> (token: String, lines: String) {
-        let token = Token.make()
-        let table = Principals.isName(name) ? name : SettingValue.quoted(name)
-        func apps(_ names: [String]) -> String {
-            names.map(SettingValue.quoted).joined(separator: ", ")
-        }
-        func day(_ text: String) -> String {
-            CalendarDay(text)?.description ?? SettingValue.quoted(text)
-        }
-        let lines = """
-            [\(table)]
-            tokens = ["\(TokenDigest(of: Array(token.utf8)))"]
-            write = [\(apps(write))]
-            \(isOperator ? "operator = true\n" : "")\(
-                read.isEmpty ? "" : "read = [\(apps(read))]\n")\(
-                expires.map { "expires = \(day($0))\n" } ?? "")
-            """
-        _ = try Principals(try ConfigurationFile(path: "discovery token new", text: lines))
-        return (token, lines)
-    }
-
-    /// The text of the ACL file at `path` with a token of `makeToken`. Throws if the file has a
-    /// mistake, or a table of that name with other rights than those that were given.
-    package static func add(
-        _ made: (token: String, lines: String), hasRights: Bool, to text: String, path: String
-    ) throws(ConfigurationProblems) -> String {
-        try PrincipalsEdit.adding(
-            made.token, lines: made.lines, hasRights: hasRights, to: text, path: path)
     }
 
     /// Returns comments on the files. A folder that no setting names stops no start.

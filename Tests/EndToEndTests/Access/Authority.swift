@@ -47,12 +47,14 @@ struct Authority {
         try openssl("ca -config ca.cnf -batch -cert \(issuer) -keyfile \(issuer).key \(words)")
     }
 
-    /// `hours`: when it is valid, from now.
+    /// `hours`: when it is valid, from now. `extensions` replace the usual ones.
     func issue(
-        _ name: String, by issuer: String, isIssuer: Bool = false, hours: (Int, Int) = (-1, 48)
+        _ name: String, by issuer: String, isIssuer: Bool = false, hours: (Int, Int) = (-1, 48),
+        extensions: [String]? = nil
     ) throws {
         let purpose = isIssuer ? "basicConstraints=CA:true" : "subjectAltName=IP:127.0.0.1"
-        try openssl("req -new \(Self.request(name)) -addext \(purpose) -out request")
+        let added = (extensions ?? [purpose]).map { "-addext \($0)" }.joined(separator: " ")
+        try openssl("req -new \(Self.request(name)) \(added) -out request")
         let dates = [hours.0, hours.1].map { "$(date -u -d '\($0) hours' +%y%m%d%H%M%SZ)" }
         try sign(
             as: issuer,

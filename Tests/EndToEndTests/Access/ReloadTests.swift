@@ -37,7 +37,7 @@ extension SideBySideTests {
             try guarded.folder.write("new.toml", "[others]\nwrite = [\"dev/*\"]\n")
             _ = try guarded.node.reload(guarded.settings.replacing("auth.toml", with: "new.toml"))
             #expect(try guarded.node.register("a").code == 0)
-            try guarded.folder.write("new.toml", "")
+            try guarded.folder.write("new.toml", "[others]\n")
             #expect(try eventually { try guarded.node.register("a").code == -403 })
         }
 

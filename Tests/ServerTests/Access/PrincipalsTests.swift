@@ -151,7 +151,7 @@ import Testing
     func `what is no day is refused`(_ text: String) {
         #expect(CalendarDay(text) == nil)
         let problems = #expect(throws: ConfigurationProblems.self) {
-            try Server.makeToken(for: "shop", write: [], expires: text)
+            try NewToken(for: "shop", write: [], expires: text)
         }
         #expect(problems?.description.contains("a valid date") == true)
     }
@@ -218,7 +218,7 @@ import Testing
 
     /// Defect: only one of the tables counted, and nobody was told.
     @Test func `two tables with the same token are refused`() throws {
-        let lines = try Server.makeToken(for: "a", write: ["dev/*"]).lines
+        let lines = try NewToken(for: "a", write: ["dev/*"]).lines
         #expect(throws: Never.self) { try read(lines) }
         let problems = #expect(throws: ConfigurationProblems.self) {
             try read(lines + lines.replacing("[a]", with: "[b]"))
@@ -227,8 +227,9 @@ import Testing
     }
 
     @Test func `a new token and its lines fit together`() throws {
-        let (token, lines) = try Server.makeToken(
+        let made = try NewToken(
             for: "shop-team", write: ["prod/shop.*"], read: ["prod/*"], expires: "2027-06-01")
+        let (token, lines) = (made.token, made.lines)
         #expect(token.utf8.count == 64)
         let principal = try read(lines).principal(
             Credentials(token: Array(token.utf8), remote: ""), at: 0)
@@ -237,10 +238,10 @@ import Testing
         #expect(principal.mayRead(try app("prod", "pay")))
         #expect(!principal.mayRead(try app("dev", "pay")))
         #expect(throws: ConfigurationProblems.self) {
-            try Server.makeToken(for: "shop-team", write: ["shop"])
+            try NewToken(for: "shop-team", write: ["shop"])
         }
         let problems = #expect(throws: ConfigurationProblems.self) {
-            try Server.makeToken(for: "shop.api", write: ["prod/*"])
+            try NewToken(for: "shop.api", write: ["prod/*"])
         }
         #expect(problems?.description.contains("must be letters, digits") == true)
     }

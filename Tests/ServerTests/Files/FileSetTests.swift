@@ -1,3 +1,4 @@
+import Foundation
 import TestSupport
 import Testing
 
@@ -13,7 +14,7 @@ import Testing
         try folder.write("a.toml", "a = 1")
         let path = folder.path(of: "a.toml")
         let logger = silentLogger
-        let reading = try FileReading([path]) { () throws(ConfigurationProblems) in
+        let reading = try FileReading([path]) { _ throws(ConfigurationProblems) in
             try ConfigurationFile(path: path).entries.count
         }
         files = FileSet(reading, logger: logger, audit: AuditLog(path: "", logger: logger))
@@ -38,6 +39,17 @@ import Testing
             values += poll(1)
         }
         #expect(values == [nil, nil, 4])
+    }
+
+    @Test mutating func `a file that has shrunk in place waits for its writer`() throws {
+        let (path, patience) = (folder.path(of: "a.toml"), FileSet<Int>.patiencePolls)
+        try "".write(toFile: path, atomically: false, encoding: .utf8)
+        #expect(poll(patience).allSatisfy { $0 == nil })
+        try "a = 1\nb = 2".write(toFile: path, atomically: false, encoding: .utf8)
+        #expect(poll(2) == [nil, 2])
+        try "b = 2".write(toFile: path, atomically: false, encoding: .utf8)
+        #expect(poll(patience).allSatisfy { $0 == nil })
+        #expect(poll(2) == [nil, 1])
     }
 
     @Test mutating func `a mistake or a missing file keeps the value until the file is mended`()

@@ -15,3 +15,10 @@ def dns():
     with NameServer() as server:
         yield server
         server.shutdown()
+
+
+@pytest.fixture
+def dev_env(monkeypatch):
+    """Commands need neither --env nor --zone."""
+    monkeypatch.setenv("DEPLOY_ENV", "dev")
+    monkeypatch.setenv("ZONE", "sh001")

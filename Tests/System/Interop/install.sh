@@ -11,6 +11,6 @@ set -eu
 if command -v micromamba >/dev/null; then
     micromamba create --quiet --yes --prefix "$1/conda" --channel conda-forge \
         actionlint consul=1.7.3 coredns docker-compose etcd kubernetes-server kustomize \
-        prometheus traefik
+        'openssl>=3.5,<4' prometheus traefik
 fi
 touch "$1/installed"

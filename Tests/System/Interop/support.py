@@ -143,6 +143,7 @@ class NameServer(socketserver.ThreadingUDPServer):
     def __init__(self):
         super().__init__((GATEWAY, 53), None)
         self.names, self.bare, self.delay, self.fails = {}, [], 0, False
+        self.failing = []
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def finish_request(self, request, client):
@@ -153,25 +154,32 @@ class NameServer(socketserver.ThreadingUDPServer):
         addresses = self.names.get(name)
         if name in self.bare:
             response.flags |= dns.flags.AA
-        elif self.fails or not addresses:
-            response.set_rcode(dns.rcode.SERVFAIL if self.fails else dns.rcode.NXDOMAIN)
+        elif self.fails or name in self.failing:
+            response.set_rcode(dns.rcode.SERVFAIL)
+        elif not addresses:
+            response.set_rcode(dns.rcode.NXDOMAIN)
         elif question.rdtype == dns.rdatatype.A:
             response.answer = [dns.rrset.from_text(question.name, 5, "IN", "A", *addresses)]
         request[1].sendto(response.to_wire(), client)
 
 
 class Host:
-    """A network namespace with an address that no host has had before."""
+    """A network namespace with an address that no host has had before.
+
+    `etc` has the texts of files in /etc, by their names."""
 
     count = 1
 
-    def __init__(self, programs, folder):
+    def __init__(self, programs, folder, etc=None):
         Host.count += 1
         self.address = f"10.77.0.{Host.count}"
         self.programs = programs
-        resolver = folder / "resolv.conf"
-        resolver.write_text(f"nameserver {GATEWAY}\noptions timeout:10 attempts:1\n")
-        script = f"mount --bind {resolver} /etc/resolv.conf && echo && exec sleep 600"
+        script = "echo && exec sleep 600"
+        resolver = {"resolv.conf": f"nameserver {GATEWAY}\noptions timeout:10 attempts:1\n"}
+        for name, text in (resolver | (etc or {})).items():
+            file = folder / f"{Host.count}-{name}"
+            file.write_text(text)
+            script = f"mount --bind {file} /etc/{name} && {script}"
         self.holder = programs.start(
             "unshare", "--net", "--mount", "sh", "-ec", script, stdout=subprocess.PIPE)
         self.holder.stdout.readline()

@@ -103,3 +103,23 @@ def test_the_procedure_for_a_rename_strands_nothing(programs, tmp_path, zone, en
         assert process.wait(30) == 0
     start(new, zone, env, "")
     eventually(lambda: listed(new) == ports[1:] and ask(new, "status") == (0, []), 30)
+
+
+def test_files_that_only_root_may_use_are_named(programs, tmp_path):
+    acl, settings, node = tmp_path / "acl", tmp_path / "node.toml", f"127.0.0.1:{free_port()}"
+    acl.write_text("[others]")
+    settings.write_text(f"""
+        env = {{zone = "sh001", DeployEnv = "dev"}}
+        auth = {{mode = "report", file = "{acl}"}}
+        audit.file = "{tmp_path}/missing/audit.log"
+        """)
+    # Without its capabilities, root obeys the mode of a file as any user does.
+    programs.start(
+        "setpriv", "--bounding-set=-all", "--inh-caps=-all", DISCOVERY, "serve", "--config",
+        settings, "--listen", node, "--admin", "")
+    eventually(lambda: "audit_failing" in get(f"http://{node}/discovery/status"), 30)
+    acl.chmod(0)
+    eventually(lambda: "permission for auth.file" in get(f"http://{node}/discovery/status"), 30)
+    checked = subprocess.check_output([DISCOVERY, "check-config", settings], text=True)
+    assert f"# warning: only root may read {acl}" in checked
+    assert "# warning: audit.file" in checked

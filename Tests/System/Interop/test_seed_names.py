@@ -1,10 +1,11 @@
-"""Seeds that are names, with a name server that is late, slow or dead."""
+"""Seeds and checks that have names, with a name server that is late, slow or dead."""
+import socket
 import subprocess
 import time
 
 import pytest
 
-from support import DISCOVERY, Host, eventually, get, instances, register
+from support import DISCOVERY, GATEWAY, Host, eventually, get, instances, register
 
 
 def start(host, *more):
@@ -86,3 +87,56 @@ def test_a_name_with_one_address_is_followed(programs, dns, tmp_path):
     eventually(lambda: 'peer="seed' not in get(f"http://{hosts[0].address}:7172/metrics"))
     dns.names["seed"] = [hosts[1].address]
     eventually(lambda: are_one_cluster(nodes))
+
+
+def passes_upgrade_check(host, server, **variables):
+    words = ["upgrade-check", "--count", "2", "--server", server]
+    return host.start(DISCOVERY, *words, env=variables).wait() == 0
+
+
+@pytest.mark.parametrize("name", ["seeds.test", "seeds.test."])
+def test_a_certificate_for_the_seed_is_good_for_every_node(programs, dns, tmp_path, name):
+    hosts = [Host(programs, tmp_path) for _ in range(2)]
+    # DNS does not list the second node yet.
+    dns.names["seeds.test"] = [hosts[0].address]
+    more = certificate(tmp_path, "DNS:seeds.test")
+    for host in hosts:
+        start(host, "--node", f"{name}:7171", *more)
+    eventually(lambda: passes_upgrade_check(
+        hosts[0], f"https://{name}:7443", DISCOVERY_CA=tmp_path / "chain"), 60)
+    dns.names["other.test"] = [hosts[0].address]
+    assert not passes_upgrade_check(
+        hosts[0], "https://other.test:7443", DISCOVERY_CA=tmp_path / "chain")
+
+
+def test_a_node_whose_name_means_loopback_does_not_miss_itself(programs, dns, tmp_path):
+    hosts = {name: Host(programs, tmp_path, {"hosts": f"127.0.1.1 {name}\n"}) for name in "ab"}
+    dns.names |= {name: [host.address] for name, host in hosts.items()}
+    for name, host in hosts.items():
+        host.start(
+            DISCOVERY, "serve", "--listen", f"{host.address}:7171", "--zone", "z", "--env", "dev",
+            "--host", name, "--node", "a:7171", "--node", "b:7171")
+    eventually(lambda: passes_upgrade_check(host, f"{host.address}:7171"), 60)
+
+
+def test_only_a_name_that_dns_denies_fails_its_check(programs, dns, tmp_path, dev_env):
+    host = Host(programs, tmp_path, {"nsswitch.conf": "hosts: dns files\n"})
+    dns.names |= {name: [GATEWAY] for name in ("broken.test", "gone.test")}
+    (tmp_path / "node.toml").write_text(f'checks.allow = ["{GATEWAY}"]')
+    node = start(host, "--config", tmp_path / "node.toml")
+    eventually(lambda: get(f"http://{node}/discovery/nodes"))
+    with socket.create_server((GATEWAY, 0), backlog=1000) as server:
+        # The healthy majority keeps the app from failing open.
+        targets = {"broken": "broken.test", "gone": "gone.test"} | dict.fromkeys("abc", GATEWAY)
+        for name, target in targets.items():
+            subprocess.run([
+                DISCOVERY, "register", "demo", name, "--server", node, "--check", "tcp interval=1s",
+                "--zone", "z", "--addr", f"tcp://{target}:{server.getsockname()[1]}"], check=True)
+        subprocess.run([DISCOVERY, "wait", "demo", "--healthy", "5", "--server", node], check=True)
+        dns.failing.append("broken.test")
+        del dns.names["gone.test"]
+        eventually(lambda: "gone" not in instances(node, "demo", "dev"), 60)
+        # Both names left the cache together, so the other check has had as many results.
+        end = time.monotonic() + 3
+        while time.monotonic() < end:
+            assert "broken" in instances(node, "demo", "dev")

@@ -13,7 +13,7 @@ struct Answer {
     init(_ outcome: CallOutcome, to route: Route, of node: Endpoint) throws(CommandFailure) {
         let body: [UInt8]
         switch outcome {
-        case .failure(let failure): throw .unreachable("\(failure)")
+        case .failure(let failure): throw .unreachable(failure.explanation(at: node))
         case .success(let reply) where reply.status == 200: body = reply.body
         // The request has reached no registry, or one that lacks the route.
         case .success(let reply) where (400..<500).contains(reply.status):

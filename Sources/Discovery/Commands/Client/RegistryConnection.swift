@@ -149,7 +149,8 @@ final class RegistryConnection: Sendable {
     ) throws(CommandFailure) -> [UInt8] {
         let time = try deadline.share(of: seconds)
         switch transport.call(method, path, at: address, milliseconds: time, bytesMax: bytesMax) {
-        case .failure(let failure): throw .unreachable("\(address): \(failure)")
+        case .failure(let failure):
+            throw .unreachable("\(address): \(failure.explanation(at: address))")
         case .success(let reply) where reply.status == 200: return reply.body
         case .success(let reply) where reply.status == 503:
             throw .unreachable(

@@ -7,11 +7,14 @@ internal import Synchronization
 /// Makes the HTTP calls of a command, with its token and certificates. The caller waits.
 final class Transport: Sendable {
     private let credentials: Credentials
+    /// The names by which the user knows the cluster. Any node may show a certificate for them.
+    private let names: [String]
     private let group: LoopGroup
 
     /// `nodes`: the addresses that may be called.
     init(for nodes: [Endpoint]) throws(CommandFailure) {
         credentials = try Credentials(for: nodes)
+        names = nodes.filter { $0.isSecure && $0.isName }.map(\.host)
         do throws(LoopError) {
             group = try LoopGroup.start(
                 LoopGroup.makeHandles(count: 1), LoopConfiguration(listeners: [])
@@ -33,7 +36,7 @@ final class Transport: Sendable {
     ) -> CallOutcome {
         let present = credentials.present
         var call = OutgoingCall(
-            method, node.path + target, at: CallAddress(node, present.authorities),
+            method, node.path + target, at: CallAddress(node, present.authorities, aliases: names),
             timeoutMilliseconds: milliseconds, replyBytesMax: bytesMax)
         if !present.token.isEmpty { call.headers = [("Discovery-Token", present.token)] }
         adjust(&call)
@@ -57,9 +60,17 @@ final class Transport: Sendable {
 
 extension CallAddress {
     /// The authorities are used only if the endpoint asks for TLS.
-    init(_ endpoint: Endpoint, _ authorities: TrustedAuthorities?) {
+    init(_ endpoint: Endpoint, _ authorities: TrustedAuthorities?, aliases: [String] = []) {
         self.init(
             host: endpoint.host, port: endpoint.port,
-            authorities: endpoint.isSecure ? authorities : nil)
+            authorities: endpoint.isSecure ? authorities : nil, aliases: aliases)
+    }
+}
+
+extension CallFailure {
+    /// A port with TLS ends a plain connection without a word.
+    func explanation(at node: Endpoint) -> String {
+        guard self == .closed, !node.isSecure else { return description }
+        return "\(self); if the port has TLS, call https://\(node) and set DISCOVERY_CA"
     }
 }

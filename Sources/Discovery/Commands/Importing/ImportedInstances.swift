@@ -20,7 +20,7 @@ struct ImportedInstances: Sendable {
 
     /// The same instances at one node, without failover.
     func at(_ node: Endpoint) throws(CommandFailure) -> ImportedInstances {
-        ImportedInstances(registry: try RegistryConnection([node]), env: env, source: source)
+        ImportedInstances(registry: try registry.at(node), env: env, source: source)
     }
 
     /// Nil while no node gives lists, as after an empty start. `partial`: such a node gives what it

@@ -3,20 +3,22 @@ internal import DiscoveryWire
 import Glibc
 
 /// The standard output of a command. Writing throws once the reader has gone.
-enum CommandOutput {
+package enum CommandOutput {
     private static let brokenPipe = 128 + SIGPIPE
 
     /// Lines for people. Nodes and providers choose parts of them, so characters that could control
     /// the terminal are replaced.
-    static func show(_ lines: [String]) throws(CommandFailure) {
+    package static func show(_ lines: [String]) throws(CommandFailure) {
         for line in lines { try write(line: Message.shown(line)) }
     }
 
     /// The same on the standard error.
-    static func note(_ line: String) { StandardStream.error.write(line: Message.shown(line)) }
+    package static func note(_ line: String) {
+        StandardStream.error.write(line: Message.shown(line))
+    }
 
     /// The text and a line feed. Throws if not all of it could be written.
-    static func write(line: String) throws(CommandFailure) {
+    package static func write(line: String) throws(CommandFailure) {
         var rest = Array((line + "\n").utf8)[...]
         while !rest.isEmpty {
             let written = unsafe rest.withUnsafeBytes { bytes in

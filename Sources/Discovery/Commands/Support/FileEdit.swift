@@ -10,6 +10,8 @@ package enum FileEdit {
     package static func change(_ path: String, _ edit: (String) throws(CommandFailure) -> String)
         throws(CommandFailure)
     {
+        // A node runs as another user, so a new file must be readable by all.
+        umask(0o022)
         let file = try OutputFile(path)
         let name = file.path.lastIndex(of: "/").map { String(file.path[...$0]) } ?? "."
         let folder = unsafe open(name, O_RDONLY | O_CLOEXEC)

@@ -2,18 +2,18 @@ internal import DiscoveryWire
 
 /// A table for people, with columns as wide as their content. Values from the registry may hold
 /// anything, so characters that are not printable are replaced.
-struct TextTable {
+package struct TextTable {
     private var rows: [[String]]
 
-    init(_ head: String...) { self.init(head) }
+    package init(_ head: String...) { self.init(head) }
 
     init(_ head: [String]) { rows = [head] }
 
-    mutating func add(_ row: String...) { add(row) }
+    package mutating func add(_ row: String...) { add(row) }
 
     mutating func add(_ row: [String]) { rows.append(row.map { Message.shown($0) }) }
 
-    var lines: [String] {
+    package var lines: [String] {
         var widths = [Int](repeating: 0, count: rows[0].count)
         for row in rows {
             for (column, cell) in row.enumerated() {

@@ -32,7 +32,7 @@ internal import Glibc
     private var call: PendingCall?
     /// Addresses of the host that are still to be tried.
     private var candidates: ArraySlice<SocketAddress> = []
-    /// Whether the host has no certificate for its IP address, so that its alias is asked for.
+    /// Whether the host has no certificate for itself, so that its aliases are asked for.
     private var usesAlias = false
     /// The address that was dialed last.
     private var dialed: SocketAddress?
@@ -167,7 +167,7 @@ internal import Glibc
         if code != 0 { return dialNext(for: call, after: String(errno: code)) }
         guard let authorities = address.authorities else { return send(call) }
         tls = TLSSession(
-            authorities, for: (usesAlias ? address.alias : nil) ?? address.host, on: descriptor)
+            authorities, for: usesAlias ? address.aliases : [address.host], on: descriptor)
         wake(when: .readable)
         shakeHands(for: call)
     }
@@ -176,7 +176,7 @@ internal import Glibc
         switch tls?.shakeHands() {
         case .bytes: send(call)
         case .nothing: break
-        case .end where tls?.isAddressUncertified == true && address.alias != nil && !usesAlias:
+        case .end where tls?.isHostUncertified == true && !address.aliases.isEmpty && !usesAlias:
             usesAlias = true
             state = .resolving
             findHost(for: call)

@@ -7,14 +7,15 @@ package struct CallAddress: Hashable, Sendable {
     let authorities: TrustedAuthorities?
     /// Differs from `port` if the host is known by its plain port, but serves TLS at another one.
     let dialedPort: UInt16
-    /// A name that stands for this IP address and others. A certificate for it is good too.
-    let alias: String?
+    /// Names that stand for this host and others. A certificate for one of them is good too.
+    let aliases: [String]
 
     package init(
         host: String, port: UInt16, authorities: TrustedAuthorities? = nil,
-        dialedPort: UInt16? = nil, alias: String? = nil
+        dialedPort: UInt16? = nil, aliases: [String] = []
     ) {
-        (self.host, self.port, self.alias) = (host, port, alias)
+        (self.host, self.port) = (host, port)
+        self.aliases = authorities == nil ? [] : aliases.filter { $0 != host }
         (self.authorities, self.dialedPort) = (authorities, dialedPort ?? port)
     }
 }

@@ -135,7 +135,7 @@ package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
         default: return finish(.unreachable(reason: String(errno: code)))
         }
         guard let (authorities, host) = security else { return sendRequest() }
-        tls = TLSSession(authorities, for: host, on: descriptor)
+        tls = TLSSession(authorities, for: [host], on: descriptor)
         if tls == nil { return finish(.notTried(reason: "out of memory")) }
         if case .grpc? = request?.content { tls?.offerHTTP2() }
         stage = .shakingHands

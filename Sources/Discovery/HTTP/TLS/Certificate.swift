@@ -1,27 +1,4 @@
 internal import COpenSSL
-internal import Glibc
-
-/// When all certificates of a chain are valid, in seconds since 1970.
-package struct Validity: Sendable {
-    package private(set) var start = Int.min
-    package private(set) var end = Int.max
-    private var endsWithIssuer = false
-
-    fileprivate mutating func include(start: Int, end: Int, isIssuer: Bool) {
-        self.start = max(self.start, start)
-        if end < self.end { (self.end, endsWithIssuer) = (end, isIssuer) }
-    }
-
-    /// Why the other side would refuse the chain now; nil if it is valid.
-    package var problem: String? {
-        if end < time(nil) {
-            return endsWithIssuer
-                ? "an issuer in the certificate's chain has expired; replace or remove it"
-                : "the certificate has expired; renew it"
-        }
-        return start > time(nil) ? "the certificate is not valid yet; check the clocks" : nil
-    }
-}
 
 /// A certificate with its key: what a listener shows to clients over TLS.
 package final class Certificate: Sendable {
@@ -39,7 +16,7 @@ package final class Certificate: Sendable {
 
     /// Reads PEM files: the certificate with those of its issuers behind it, and its key.
     package init(chain: String, key: String, clients: ClientCheck = .none) throws(TLSProblem) {
-        context = try unsafe TLSContext(TLS_server_method())
+        context = try TLSContext(.server)
         validity = try context.load(chain: chain, key: key)
         unsafe SSL_CTX_set_alpn_select_cb(context.pointer, discovery_ssl_choose_protocol, nil)
         let (authority, mode): (String, Int32)
@@ -67,7 +44,7 @@ package final class TrustedAuthorities: Sendable {
     /// Reads a PEM file with the certificates of the authorities; nil is for those that the system
     /// trusts. `own` is shown to servers that ask for a certificate.
     package init(file: String?, own: (chain: String, key: String)? = nil) throws(TLSProblem) {
-        context = try unsafe TLSContext(TLS_client_method())
+        context = try TLSContext(.client)
         try context.trust(file, mode: SSL_VERIFY_PEER)
         ownValidity =
             if let own { try context.load(chain: own.chain, key: own.key) } else { nil }
@@ -79,7 +56,7 @@ package final class TrustedAuthorities: Sendable {
     }
 
     private init() throws(TLSProblem) {
-        context = try unsafe TLSContext(TLS_client_method())
+        context = try TLSContext(.client)
         ownValidity = nil
     }
 }
@@ -96,14 +73,33 @@ extension TrustedAuthorities: Hashable {
 /// Owns the settings of OpenSSL for one side of connections. Sendable because only the initializers
 /// above change them.
 @safe final class TLSContext: Sendable {
+    /// A client offers what Go's client offers, because checks call other people's servers.
+    fileprivate enum Side {
+        case server, client
+
+        /// For TLS 1.2. Without ECDHE, a stolen key would open all traffic that was ever recorded.
+        var ciphers: String {
+            "ECDHE+AESGCM:ECDHE+CHACHA20" + (self == .client ? ":ECDHE+AES" : "")
+        }
+
+        /// The other side chooses among these. Larger groups would cost tens of milliseconds.
+        var groups: String { "X25519:P-256:P-384" + (self == .client ? ":P-521" : "") }
+    }
+
     nonisolated(unsafe) let pointer: OpaquePointer?
 
-    fileprivate init(_ method: OpaquePointer?) throws(TLSProblem) {
+    fileprivate init(_ side: Side) throws(TLSProblem) {
         ERR_clear_error()
-        unsafe pointer = SSL_CTX_new(method)
-        guard unsafe pointer != nil, unsafe discovery_ssl_configure(pointer) == 1 else {
-            throw TLSProblem(with: "OpenSSL")
-        }
+        unsafe pointer = SSL_CTX_new(side == .server ? TLS_server_method() : TLS_client_method())
+        // OpenSSL 3.5 has the post-quantum group. A client sends a key for each group with a star.
+        guard unsafe pointer != nil, unsafe discovery_ssl_configure(pointer, side.ciphers) == 1,
+            use(groups: "*X25519MLKEM768:*\(side.groups)") || use(groups: side.groups)
+        else { throw TLSProblem(with: "OpenSSL") }
+    }
+
+    private func use(groups: String) -> Bool {
+        ERR_clear_error()
+        return unsafe discovery_ssl_set_groups(pointer, groups) == 1
     }
 
     deinit { unsafe SSL_CTX_free(pointer) }
@@ -114,10 +110,9 @@ extension TrustedAuthorities: Hashable {
         }
         var (validity, index) = (Validity(), Int32(0))
         while let certificate = unsafe discovery_ssl_chain(pointer, index) {
-            guard let start = unsafe Self.seconds(X509_get0_notBefore(certificate)),
-                let end = unsafe Self.seconds(X509_get0_notAfter(certificate))
-            else { throw TLSProblem(with: chain) }
-            validity.include(start: start, end: end, isIssuer: index > 0)
+            guard unsafe validity.include(certificate, isIssuer: index > 0) else {
+                throw TLSProblem(with: chain)
+            }
             index += 1
         }
         let status = unsafe discovery_ssl_use_key(pointer, key)
@@ -129,14 +124,6 @@ extension TrustedAuthorities: Hashable {
             throw TLSProblem(with: key)
         }
         return validity
-    }
-
-    private static func seconds(_ moment: UnsafePointer<ASN1_TIME>?) -> Int? {
-        var (days, seconds): (Int32, Int32) = (0, 0)
-        // Read first, so that a certificate that begins in this second is valid.
-        let now = time(nil)
-        guard unsafe ASN1_TIME_diff(&days, &seconds, nil, moment) == 1 else { return nil }
-        return now + Int(days) * 86_400 + Int(seconds)
     }
 
     /// Checks the other side against the authorities and CRLs in the file; nil: the system's.

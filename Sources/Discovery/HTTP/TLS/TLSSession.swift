@@ -18,14 +18,17 @@ internal import Glibc
         unsafe SSL_set_accept_state(session)
     }
 
-    /// The client's side, for a host that needs a certificate for its name or IP address. Call
-    /// `shakeHands` before anything else. nil if memory has run out.
-    init?(_ authorities: TrustedAuthorities, for host: String, on descriptor: Int32) {
+    /// The client's side. The server needs a certificate for one of `hosts`, which are names or a
+    /// single IP address. Call `shakeHands` before anything else. nil if memory has run out.
+    init?(_ authorities: TrustedAuthorities, for hosts: [String], on descriptor: Int32) {
         guard let session = unsafe SSL_new(authorities.context.pointer) else { return nil }
         unsafe self.session = session
-        guard unsafe SSL_set_fd(session, descriptor) == 1,
-            unsafe discovery_ssl_expect_host(session, host) == 1
-        else { return nil }
+        guard !hosts.isEmpty, unsafe SSL_set_fd(session, descriptor) == 1 else { return nil }
+        for host in hosts {
+            // Neither SNI nor a certificate has the final dot of an absolute name (RFC 6066).
+            let name = host.hasSuffix(".") ? String(host.dropLast()) : host
+            guard unsafe discovery_ssl_expect_host(session, name) == 1 else { return nil }
+        }
         unsafe SSL_set_connect_state(session)
     }
 
@@ -72,8 +75,9 @@ internal import Glibc
         }
     }
 
-    var isAddressUncertified: Bool {
-        unsafe SSL_get_verify_result(session) == X509_V_ERR_IP_ADDRESS_MISMATCH
+    var isHostUncertified: Bool {
+        let code = unsafe SSL_get_verify_result(session)
+        return code == X509_V_ERR_IP_ADDRESS_MISMATCH || code == X509_V_ERR_HOSTNAME_MISMATCH
     }
 
     /// For the server's side. Alerts of a client are left out: they are about the server.
@@ -139,11 +143,15 @@ internal import Glibc
                 != 0
     }
 
-    /// Whether the other side has shown a checked certificate for this name.
+    /// Whether the other side has shown a checked certificate for this host name, URI, mail
+    /// address or IP address.
     func isCertified(for name: String) -> Bool {
         guard let certificate = unsafe SSL_get0_peer_certificate(session) else { return false }
         let flags = UInt32(X509_CHECK_FLAG_NO_WILDCARDS)
-        return unsafe X509_check_host(certificate, name, 0, flags, nil) == 1
+        if unsafe X509_check_host(certificate, name, 0, flags, nil) == 1 { return true }
+        if name.contains(":"), unsafe discovery_ssl_has_uri(certificate, name) == 1 { return true }
+        if name.contains("@") { return unsafe X509_check_email(certificate, name, 0, 0) == 1 }
+        return unsafe X509_check_ip_asc(certificate, name, 0) == 1
     }
 
     /// Roughly the memory that OpenSSL keeps for the session.

@@ -1,6 +1,5 @@
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import Synchronization
 
 /// The certificates of a node, read from the files that `[tls]` names.
 struct NodeTLS: Sendable {
@@ -10,8 +9,23 @@ struct NodeTLS: Sendable {
     let adminCertificate: Certificate
     /// For the calls to other nodes; nil: they are made without TLS.
     let calls: (authorities: TrustedAuthorities, port: UInt16)?
+    /// The CA of `tls.ca` and `tls.client_ca` that expires first.
+    let nextCA: Validity?
+
+    /// Why clients or peers would refuse the certificate now.
+    var problem: String? {
+        let validity = certificate.validity
+        if !validity.isForServers { return "the certificate's extendedKeyUsage lacks serverAuth" }
+        if calls?.authorities.ownValidity?.isForClients == false {
+            return "the certificate's extendedKeyUsage lacks clientAuth, which nodes need to call "
+                + "each other while tls.clients is \"require\""
+        }
+        return validity.problem
+    }
 
     private init(_ settings: TLSSettings) throws(TLSProblem) {
+        nextCA = [settings.authorities, settings.clientAuthorities].compactMap(Validity.ofNextCA)
+            .min { $0.end < $1.end }
         let authority = settings.clientAuthorities
         let clients: Certificate.ClientCheck =
             switch settings.clients {
@@ -44,14 +58,12 @@ struct NodeTLS: Sendable {
         -> FileReading<NodeTLS>?
     {
         if settings.listen == nil { return nil }
-        let mayBeInvalid = Atomic(atStart)
-        return try FileReading<NodeTLS>(settings.paths) { () throws(ConfigurationProblems) in
+        return try FileReading<NodeTLS>(settings.paths) { inEffect throws(ConfigurationProblems) in
             let reason: String
             do throws(TLSProblem) {
                 let tls = try NodeTLS(settings)
-                guard !mayBeInvalid.exchange(false, ordering: .relaxed),
-                    let problem = tls.certificate.validity.problem
-                else { return tls }
+                if atStart, inEffect == nil { return tls }
+                guard let problem = tls.problem else { return tls }
                 reason = "\(settings.certificate): \(problem)"
             } catch {
                 reason = error.description

@@ -55,7 +55,7 @@ final class Principals: Sendable {
         func mayRead(_ app: AppKey) -> Bool { readable?.allowsReading(app) ?? true }
     }
 
-    private let all: [Principal]
+    let all: [Principal]
     /// The names that certificates may have.
     let certificates: [String]
     /// Whether anybody may read only some apps.
@@ -66,11 +66,12 @@ final class Principals: Sendable {
     private let withAddresses: [Principal]
     /// Callers that no other table names, and those that send no token. The table `[others]` gives
     /// them rights.
-    private let others: Principal
+    let others: Principal
     /// Takes the place of `others` when the rights of that table have ended.
     private let strangers: Principal
 
-    init(_ all: [Principal]) {
+    /// `othersReadAll`: whether `[others]` has `read = ["*"]`.
+    init(_ all: [Principal], othersReadAll: Bool = false) {
         self.all = all
         certificates = all.flatMap(\.certificates)
         let pairs = all.flatMap { principal in principal.tokens.map { ($0, principal) } }
@@ -80,7 +81,7 @@ final class Principals: Sendable {
         withAddresses = all.filter { !$0.addresses.isEmpty }
         let others = all.first { $0.name.lowercased() == "others" } ?? Principal(name: "others")
         self.others =
-            hidesApps && others.read == nil
+            hidesApps && others.read == nil && !othersReadAll
             ? Principal(
                 name: others.name, write: others.write, read: [], expires: others.expires) : others
         strangers = Principal(name: others.name, read: hidesApps ? [] : nil)
@@ -124,6 +125,22 @@ final class Principals: Sendable {
             [$0.name, text($0.tokens), text($0.certificates), text($0.addresses)] + $0.rights
         }
         .map { $0.joined(separator: " ") }.sorted().joined(separator: "\n")
+            + (hidesApps && others.read == nil ? "\nothers read all" : "")
+    }
+
+    /// Whether somebody has lost the `read` or the `expires` that limited them in `old`.
+    func liftsLimits(of old: Principals) -> Bool {
+        if others.read == nil, old.others.read != nil { return true }
+        let before = Dictionary(old.all.map { ($0.name, $0) }) { first, _ in first }
+        return all.contains {
+            ($0.read == nil && before[$0.name]?.read != nil)
+                || ($0.expires == nil && before[$0.name]?.expires != nil)
+        }
+    }
+
+    /// Whether an operator can log in at the admin port. `now` is in seconds since 1970.
+    func hasOperatorToken(at now: Int) -> Bool {
+        all.contains { $0.isOperator && !$0.tokens.isEmpty && $0.isInForce(at: now) }
     }
 
     /// Names ignore case, as all keys do.

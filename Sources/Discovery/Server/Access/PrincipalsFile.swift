@@ -14,7 +14,12 @@ extension Principals {
         for entry in file.entries { reader.add(entry) }
         for table in file.tables { reader.add(table: table) }
         var all: [Principal] = []
+        var othersReadAll = false
         for name in file.tables {
+            let read = file.value(of: "read", in: name)
+            let readsAll = read == .list([.string("*")])
+            if readsAll { reader.ignore("\(name).read") }
+            if name.lowercased() == "others" { othersReadAll = readsAll }
             if !Self.isName(name) {
                 reader.reject(
                     "the name", found: SettingValue.quoted(name),
@@ -31,13 +36,16 @@ extension Principals {
                         reading: { SettingReader.isName($0) && !$0.isEmpty ? $0 : nil }),
                     addresses: reader.addressRanges("\(name).addresses", countMax: Self.itemsMax),
                     write: reader.apps("\(name).write", countMax: Self.itemsMax),
-                    read: file.entries.contains { $0.table == name && $0.key == "read" }
-                        ? reader.apps("\(name).read", countMax: Self.itemsMax) : nil,
+                    read: read == nil || readsAll
+                        ? nil : reader.apps("\(name).read", countMax: Self.itemsMax),
                     isOperator: reader.boolean("\(name).operator", default: false),
                     expires: reader.day("\(name).expires")))
         }
         for principal in all where principal.isOperator {
-            guard principal.isAnonymous || principal.name.lowercased() == "others" else { continue }
+            // An operator whose last token is revoked keeps an empty list.
+            let isUnnamed =
+                principal.isAnonymous && file.value(of: "tokens", in: principal.name) == nil
+            guard isUnnamed || principal.name.lowercased() == "others" else { continue }
             reader.reject(
                 "\(principal.name).operator", found: "true",
                 allowed:
@@ -46,7 +54,7 @@ extension Principals {
         Self.rejectSharedTokens(of: all, &reader)
         reader.rejectUnknown()
         if !reader.problems.isEmpty { throw ConfigurationProblems(all: reader.problems) }
-        self.init(all)
+        self.init(all, othersReadAll: othersReadAll)
     }
 
     /// A caller has the rights of one table: the one with its token.
@@ -68,6 +76,12 @@ extension Principals {
     static func isName(_ name: String) -> Bool {
         !name.isEmpty
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
+    }
+}
+
+extension ConfigurationFile {
+    fileprivate func value(of key: String, in table: String) -> SettingValue? {
+        entries.first { $0.table == table && $0.key.lowercased() == key }?.value
     }
 }
 

@@ -24,10 +24,20 @@ final class Rights: Sendable {
         let principals: Principals?
         /// Equal on nodes whose rules mean the same.
         let digest: String
+        private let text: String
 
-        init(mode: AuthSettings.Mode, principals: Principals?) {
-            (self.mode, self.principals) = (mode, principals)
+        init(mode: AuthSettings.Mode, principals: Principals?, text: String = "") {
+            (self.mode, self.principals, self.text) = (mode, principals, text)
             digest = SharedSettings.digest(of: mode.rawValue + (principals?.meaning ?? ""))
+        }
+
+        /// Whether the file looks cut off, as by a full disk, and the rest has no table or opens
+        /// apps. A cut that only takes rights away is how one deletes the last table.
+        fileprivate func isCutOff(from old: Rules) -> Bool {
+            guard let principals, let before = old.principals, !before.all.isEmpty,
+                text.allSatisfy(\.isWhitespace) || old.text.utf8.starts(with: text.utf8)
+            else { return false }
+            return principals.all.isEmpty || principals.liftsLimits(of: before)
         }
     }
 
@@ -39,12 +49,18 @@ final class Rights: Sendable {
 
     /// Throws if the file cannot be read or has a mistake. In the mode `off` it is not read: an
     /// operator must be able to turn rights off just when their file is broken.
-    static func read(_ settings: AuthSettings) throws(ConfigurationProblems) -> FileReading<Rules> {
-        let paths = settings.paths
-        return try FileReading<Rules>(paths) { () throws(ConfigurationProblems) in
-            if paths.isEmpty { return Rules(mode: .off, principals: nil) }
-            let file = try ConfigurationFile(path: settings.file)
-            return Rules(mode: settings.mode, principals: try Principals(file))
+    static func read(_ settings: AuthSettings, replacing inEffect: Rules? = nil)
+        throws(ConfigurationProblems) -> FileReading<Rules>
+    {
+        try FileReading<Rules>(settings.paths, replacing: inEffect) {
+            inEffect throws(ConfigurationProblems) in
+            if settings.mode == .off { return Rules(mode: .off, principals: nil) }
+            let text = try ConfigurationFile.text(path: settings.file)
+            let principals = try Principals(try ConfigurationFile(path: settings.file, text: text))
+            let rules = Rules(mode: settings.mode, principals: principals, text: text)
+            guard let inEffect, rules.isCutOff(from: inEffect) else { return rules }
+            let reason = "it is empty or looks cut off; if it is complete, end it with a comment"
+            throw ConfigurationProblems(all: [.unreadable(path: settings.file, reason: reason)])
         }
     }
 
@@ -58,6 +74,8 @@ final class Rights: Sendable {
         file.update { $0.replace(by: rules) }
         checks.store(rules.value.mode != .off, ordering: .relaxed)
     }
+
+    var rules: Rules { file.status.value }
 
     var isOn: Bool { checks.load(ordering: .relaxed) }
 

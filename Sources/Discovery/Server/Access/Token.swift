@@ -89,5 +89,8 @@ package struct TokenDigest: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { Self.prefix + Token.hexadecimal(bytes) }
 
+    /// The first digits, by which people tell the tokens of one principal apart.
+    var id: String { Token.hexadecimal(Array(bytes.prefix(4))) }
+
     private static let prefix = "sha256:"
 }

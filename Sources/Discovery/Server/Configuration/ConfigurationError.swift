@@ -12,9 +12,13 @@ enum ConfigurationError: Error, Equatable, CustomStringConvertible {
     case missing(origin: String, key: String, elsewhere: String)
     /// A value outside of what its key allows.
     case invalid(origin: String, key: String, found: String, allowed: String)
+    /// A change that is not made, and why.
+    case refused(String)
 
     var description: String {
         switch self {
+        case .refused(let reason):
+            return reason
         case .unreadable(let path, let reason):
             return "\(path): cannot be read: \(reason)"
         case .notTOML(let path, let line, let column, let reason):

@@ -1,5 +1,4 @@
 internal import DiscoveryShared
-internal import Glibc
 
 /// Tells from the metadata of files whether they have to be read again.
 struct ChangeDetector: Sendable {
@@ -12,32 +11,14 @@ struct ChangeDetector: Sendable {
         case settled
     }
 
-    private struct Stamp: Equatable {
-        let device: UInt64
-        let inode: UInt64
-        let size: Int64
-        let times: [Int]
-
-        init(_ path: String) throws(TextFileError) {
-            var found = stat()
-            guard unsafe stat(path, &found) == 0 else { throw .lastOfSystem }
-            guard found.st_mode & S_IFMT == S_IFREG else {
-                throw .system("it is not a regular file")
-            }
-            (device, inode) = (UInt64(found.st_dev), UInt64(found.st_ino))
-            size = Int64(found.st_size)
-            times = [found.st_mtim, found.st_ctim].flatMap { [$0.tv_sec, $0.tv_nsec] }
-        }
-    }
-
     /// Nil before the first look.
-    private var stamps: [Stamp]?
+    private var stamps: [FileStamp]?
     private var isSettled = false
 
     var hasLooked: Bool { stamps != nil }
 
     mutating func look(at paths: [String]) throws(TextFileError) -> Verdict {
-        let found = try paths.map { path throws(TextFileError) in try Stamp(path) }
+        let found = try paths.map { path throws(TextFileError) in try FileStamp(path) }
         defer { (stamps, isSettled) = (found, found == stamps) }
         if found != stamps { return .changing }
         return isSettled ? .unchanged : .settled

@@ -2,20 +2,26 @@ internal import DiscoveryShared
 
 /// A value that was read from files, with all that is needed to read it again.
 struct FileReading<Value: Sendable>: Sendable {
+    /// Gets the value that is in effect, if there is one, and may refuse to replace it.
+    typealias Read = @Sendable (_ inEffect: Value?) throws(ConfigurationProblems) -> Value
+
     let value: Value
     fileprivate let paths: [String]
     /// A hash of the files' content.
     fileprivate let content: Int
-    fileprivate let read: @Sendable () throws(ConfigurationProblems) -> Value
+    /// The files as they were when they were read.
+    fileprivate var stamps: [FileStamp]
+    fileprivate let read: Read
 
     /// Empty paths are left out.
-    init(
-        _ paths: [String], read: @escaping @Sendable () throws(ConfigurationProblems) -> Value
-    ) throws(ConfigurationProblems) {
+    init(_ paths: [String], replacing inEffect: Value? = nil, read: @escaping Read)
+        throws(ConfigurationProblems)
+    {
         self.paths = paths.filter { !$0.isEmpty }
         self.read = read
+        stamps = FileStamp.all(of: self.paths)
         content = try contentHash(of: self.paths)
-        value = try read()
+        value = try read(inEffect)
     }
 }
 
@@ -29,6 +35,8 @@ private func contentHash(of paths: [String]) throws(ConfigurationProblems) -> In
 /// a mistake, the value that was read before stays.
 struct FileSet<Value: Sendable>: WatchedSource {
     static var pollMilliseconds: Int { 200 }
+    /// How long a file that has shrunk must keep its size. Its writer may only have paused.
+    static var patiencePolls: Int { 25 }
 
     private let logger: Logger
     private let audit: AuditLog
@@ -39,6 +47,8 @@ struct FileSet<Value: Sendable>: WatchedSource {
     private var detector = ChangeDetector()
     /// How many polls in a row have each found the files changing.
     private var changingPolls = 0
+    /// The sizes of the files, and for how many polls they have had them.
+    private var sizes: (bytes: [Int64], polls: Int) = ([], 0)
 
     init(_ reading: FileReading<Value>, logger: Logger, audit: AuditLog) {
         (self.reading, self.logger, self.audit) = (reading, logger, audit)
@@ -53,10 +63,15 @@ struct FileSet<Value: Sendable>: WatchedSource {
     }
 
     mutating func poll() -> Value? {
-        guard isDue() else { return nil }
+        let stamps = FileStamp.all(of: reading.paths)
+        guard !mayBeUnfinished(stamps), isDue() else { return nil }
         do {
-            if problem == nil, try contentHash(of: reading.paths) == reading.content { return nil }
-            (reading, problem) = (try FileReading(reading.paths, read: reading.read), nil)
+            if problem == nil, try contentHash(of: reading.paths) == reading.content {
+                reading.stamps = stamps
+                return nil
+            }
+            reading = try FileReading(reading.paths, replacing: reading.value, read: reading.read)
+            problem = nil
         } catch {
             isUnlogged = exchange(&problem, with: "\(error)") != "\(error)"
             return nil
@@ -71,6 +86,13 @@ struct FileSet<Value: Sendable>: WatchedSource {
         let message = "read again and in effect: \(reading.paths.joined(separator: " and "))"
         logger.notice("\(message)")
         audit.note(message)
+    }
+
+    private mutating func mayBeUnfinished(_ stamps: [FileStamp]) -> Bool {
+        let bytes = stamps.map(\.size)
+        sizes = (bytes, bytes == sizes.bytes ? sizes.polls + 1 : 0)
+        return sizes.polls < Self.patiencePolls
+            && zip(stamps, reading.stamps).contains { $0.hasShrunk(since: $1) }
     }
 
     /// Half of a file may be valid too, so files are read when they hold still. Files that never do

@@ -30,7 +30,7 @@ struct NodeServices: Sendable {
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
         shared = SharedSettings(loaded, rights: rights, scheduler: scheduler)
         tls = try NodeTLS.read(configuration.tls, atStart: true).map { [audit] in
-            if let problem = $0.value.certificate.validity.problem {
+            if let problem = $0.value.problem {
                 logger.error("[tls]: \(problem)")
             }
             return FileWatcher(FileSet($0, logger: logger, audit: audit))
@@ -60,7 +60,7 @@ struct NodeServices: Sendable {
         func hasChanged(_ table: String) -> Bool { keys.contains { $0.hasPrefix(table) } }
         // Rights and certificates are read even if they stay as they are: the next start needs
         // them.
-        let rules = try Rights.read(configuration.auth)
+        let rules = try Rights.read(configuration.auth, replacing: rights.rules)
         let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
         // The last step that can fail, and the first that changes something.
         if hasChanged("audit.") { try audit.move(to: configuration.auditFile) }
@@ -76,7 +76,7 @@ struct NodeServices: Sendable {
         shared.follow(configuration)
 
         var warnings: [String] = []
-        if let problem = certificates?.value.certificate.validity.problem {
+        if let problem = certificates?.value.problem {
             warnings.append("[tls]: \(problem)")
         }
         if let scheduler, scheduler.status.problems > 0 {

@@ -1,3 +1,4 @@
+internal import DiscoveryShared
 internal import Synchronization
 
 /// Takes over changed settings while the node runs.
@@ -73,10 +74,28 @@ final class SettingsReloader: Sendable {
         if changed.subtracting(taken).contains(where: { $0.hasPrefix("tls.") }) {
             taken = taken.filter { !$0.hasPrefix("tls.") }
         }
+        try refuseLockout(by: loaded.configuration, after: values)
         let warnings = try services.apply(loaded.configuration, changed: taken)
         for key in taken { values[key] = new[key] }
         if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
         return Self.sentences(taken, changed.subtracting(taken)) + warnings + loaded.deprecations
+    }
+
+    /// The login of the admin port lasts until a restart, so somebody must keep a token for it.
+    private func refuseLockout(by new: Configuration, after values: [String: String])
+        throws(ConfigurationProblems)
+    {
+        let now = Int(Clocks.wall / 1_000_000_000)
+        guard values["admin.auth"] == "true", new.admission.token.isEmpty,
+            values["cluster.token"] != ""
+                || services.rights.principals?.hasOperatorToken(at: now) == true,
+            try Rights.read(new.auth).value.principals?.hasOperatorToken(at: now) != true
+        else { return }
+        throw ConfigurationProblems(all: [
+            .refused(
+                "no operator could log in at the admin port: keep cluster.token or an operator's "
+                    + "token, or restart the node with admin.auth = false")
+        ])
     }
 
     private static func sentences(_ taken: Set<String>, _ others: Set<String>) -> [String] {

@@ -277,8 +277,8 @@ struct MetricsPage: Sendable {
         guard let tls = services.tls else { return }
         text.gauge(
             "discovery_certificate_expires_seconds",
-            help: "When the TLS certificate expires, in seconds since 1970.",
-            tls.status.value.certificate.validity.end)
+            help: "When the TLS certificate or a CA expires, in seconds since 1970.",
+            min(tls.status.value.certificate.validity.end, tls.status.value.nextCA?.end ?? .max))
         text.gauge(
             "discovery_certificate_problem",
             help: "1 while the files of the certificate cannot be read or used.",

@@ -43,7 +43,7 @@ final class PeerCaller {
         translator = Translator(configuration.goNodes, seed: node.rawValue)
         names = PeerNames(loop: loop)
         (settings, advertise) = (configuration.node, configuration.advertise)
-        seeds = Seeds(settings.cluster.configured, own: advertise) { _ in [] }
+        seeds = Seeds(settings.cluster.configured, own: advertise, in: settings.zone) { _ in [] }
         headers = [
             (name: NodeHeader.name, value: NodeHeader.value(node)),
             (name: "\(ClusterIdentity.header)", value: configuration.clusterIdentity.value),
@@ -82,7 +82,8 @@ final class PeerCaller {
     }
 
     private func updateSeeds(isForced: Bool) {
-        let new = Seeds(settings.cluster.configured, own: advertise, addresses: names.known)
+        let new = Seeds(
+            settings.cluster.configured, own: advertise, in: settings.zone, addresses: names.known)
         guard exchange(&seeds, with: new) != new || isForced else { return }
         var given = settings
         given.cluster.configured = new.nodes
@@ -153,8 +154,7 @@ final class PeerCaller {
             message.isPost ? .post : .get, message.target,
             at: CallAddress(
                 host: address.host, port: address.port, authorities: security?.authorities,
-                dialedPort: security?.port,
-                alias: security == nil ? nil : seeds.names[request.address]),
+                dialedPort: security?.port, aliases: seeds.names),
             timeoutMilliseconds: Int(
                 clamping: settings.cluster.callDurationMax / TimeSpan.millisecond),
             replyBytesMax: question == .fetchAll

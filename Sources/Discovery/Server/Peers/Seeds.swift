@@ -7,20 +7,23 @@ internal import DiscoveryShared
 /// IPv4 and an IPv6 address, which are one machine.
 struct Seeds: Equatable {
     private(set) var nodes: [ClusterSettings.ConfiguredNode] = []
-    /// The name that each such address stands for.
-    private(set) var names: [String: String] = [:]
+    /// The host names among the seeds. Any node may show a certificate for one of them, also before
+    /// DNS lists that node.
+    private(set) var names: [String] = []
 
     /// Further addresses of a name are left out. Their nodes are found through the others.
     private static let addressesMax = 16
 
     /// `addresses`: the IP literals of a name, as far as they are known. `own`: this node.
     init(
-        _ configured: [ClusterSettings.ConfiguredNode], own: Endpoint,
+        _ configured: [ClusterSettings.ConfiguredNode], own: Endpoint, in zone: String,
         addresses: (String) -> [String]
     ) {
         for node in configured {
             guard let seed = Endpoint(node.address) else { continue }
+            if seed.isName, !names.contains(seed.host) { names.append(seed.host) }
             let all = Set(addresses(seed.host)).sorted()
+            if node.zone == zone, seed.port == own.port, Self.areOwnMachine(all, own) { continue }
             let sameFamily = all.filter { $0.contains(":") == own.host.contains(":") }
             let hosts = sameFamily.isEmpty ? all : sameFamily
             guard hosts.count > 1 else {
@@ -31,10 +34,15 @@ struct Seeds: Equatable {
                 let place = Endpoint(host: host, port: seed.port)
                 if place == own { continue }
                 nodes.append(.init(address: place.description, zone: node.zone))
-                if !configured.contains(where: { $0.address == place.description }) {
-                    names[place.description] = seed.host
-                }
             }
         }
+    }
+
+    /// /etc/hosts often maps the machine's own name to loopback, and Debian's to 127.0.1.1. A node
+    /// that listens on its real address would miss itself there.
+    private static func areOwnMachine(_ hosts: [String], _ own: Endpoint) -> Bool {
+        if hosts == ["127.0.1.1"] { return true }
+        return IPAddress(own.host)?.isLoopback == false && !hosts.isEmpty
+            && hosts.allSatisfy { IPAddress($0)?.isLoopback == true }
     }
 }

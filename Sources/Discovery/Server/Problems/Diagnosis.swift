@@ -11,12 +11,12 @@ struct ProcessFacts: Sendable {
     var isDiskFull = false
     var isStoreLost = false
     var isAuditFailing = false
-    /// The setting, or the file, with which the node would not start.
-    var startObstacle: String?
+    var startObstacle: StartCheck.Obstacle?
     /// The settings whose files have changed, but cannot be used.
     var ignoredFiles: [String] = []
     /// In seconds since 1970.
     var certificate: (start: Int, end: Int)?
+    var nextCA: (start: Int, end: Int)?
     var nextACLEnd: CalendarDay?
     /// The settings in which each peer differs from this node.
     var differences: [SharedSettings.Peer: [SharedSettings.Group]] = [:]
@@ -179,32 +179,46 @@ struct Diagnosis {
     }
 
     private var files: [Problem] {
-        let advice = "run discovery check-config on its machine"
         let obstacle = process.startObstacle.map {
-            Problem(
+            let cause =
+                $0.isDenied
+                ? "its user lacks the permission for \($0.file): correct the file's group and mode"
+                : "of a mistake in \($0.file): run discovery check-config on its machine"
+            return Problem(
                 .cannotStart, own, .critical, blocksRestart: true,
-                "\(own) would not start again, because of a mistake in \($0): \(advice)")
+                "\(own) would not start again, because \(cause)")
         }
+        // A start has nothing to keep, so it would take the credentials that the node now ignores.
+        let credentials = [StartCheck.acls, StartCheck.certificates]
         return (obstacle.map { [$0] } ?? [])
-            + process.ignoredFiles.filter { $0 != process.startObstacle }.map {
+            + process.ignoredFiles.filter { $0 != process.startObstacle?.file }.map {
                 Problem(
                     .fileIgnored, "\($0) of \(own)", .warning,
-                    "\(own) cannot use a file of \($0), and keeps what it had: \(advice)")
+                    blocksRestart: credentials.contains($0),
+                    "\(own) cannot use a file of \($0), and keeps what it had: its log says why")
             }
     }
 
     private var expiries: [Problem] {
         let now = Int(process.now.wall.nanoseconds / 1_000_000_000)
         var found: [Problem] = []
+        let certificates = [
+            (
+                process.certificate, "certificate",
+                "the certificate of \(own), or an issuer in its chain,", "renew it"
+            ),
+            (
+                process.nextCA, "CA", "a CA in tls.ca or tls.client_ca of \(own)",
+                "replace or remove it"
+            ),
+        ]
         // A certificate that is issued for a day is always near its end.
-        if let (start, end) = process.certificate,
-            end - now < min(Self.noticeSeconds, (end - start) / 5)
-        {
-            let state = end < now ? "has expired" : "expires soon"
+        for case ((let start, let end)?, let kind, let subject, let remedy) in certificates
+        where end - now < min(Self.noticeSeconds, (end - start) / 5) {
             found.append(
                 Problem(
-                    .expiring, "certificate of \(own)", end < now ? .critical : .warning,
-                    "the certificate of \(own), or an issuer in its chain, \(state): renew it"))
+                    .expiring, "\(kind) of \(own)", end < now ? .critical : .warning,
+                    "\(subject) \(end < now ? "has expired" : "expires soon"): \(remedy)"))
         }
         if let day = process.nextACLEnd, day.start - now < Self.noticeSeconds {
             let text = "an ACL expires on \(day): extend or remove it in auth.file"

@@ -85,6 +85,7 @@ final class ProblemList: Sendable {
         if tls?.hasProblem == true { facts.ignoredFiles.append(StartCheck.certificates) }
         if services.scheduler?.status.problems ?? 0 > 0 { facts.ignoredFiles.append("[scheduler]") }
         facts.certificate = (tls?.value.certificate.validity).map { ($0.start, $0.end) }
+        facts.nextCA = tls?.value.nextCA.map { ($0.start, $0.end) }
         facts.nextACLEnd = rights.nextEnd
         facts.differences = services.shared.differences(at: facts.now.monotonic)
         facts.refusedSenders = services.audit.refusedSenders.recent(at: facts.now.monotonic)

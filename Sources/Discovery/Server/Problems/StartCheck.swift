@@ -3,6 +3,13 @@ import Glibc
 
 /// Reads the files that the next start would read, whenever one of them has changed.
 struct StartCheck: WatchedSource {
+    struct Obstacle {
+        /// The setting, or the file, with which the node would not start.
+        let file: String
+        /// Whether the node's user may not read a file. `check-config` under sudo cannot see that.
+        let isDenied: Bool
+    }
+
     static let pollMilliseconds = 500
     static let (acls, certificates) = ("auth.file", "[tls]")
 
@@ -14,7 +21,7 @@ struct StartCheck: WatchedSource {
     private var original: [String]?
     private var detector = ChangeDetector()
     /// What would stop the start; nil if nothing would.
-    private(set) var status: String?
+    private(set) var status: Obstacle?
 
     /// Nil for what can be read only once, such as a pipe.
     init?(
@@ -42,24 +49,27 @@ struct StartCheck: WatchedSource {
         }
     }
 
-    private mutating func obstacle() -> String? {
-        var reading = "its configuration file"
+    private mutating func obstacle() -> Obstacle? {
+        var reading = (name: "its configuration file", paths: [file])
         do {
             let configuration = try load().configuration
             named = configuration.auth.paths + configuration.tls.paths
             original = original ?? named
             // The next start may have more rights, such as a further group for a new key.
             let added = Set(named).subtracting(original ?? [])
-            if added.contains(where: { unsafe access($0, R_OK) != 0 && errno == EACCES }) {
-                return nil
-            }
-            reading = Self.acls
+            if added.contains(where: Self.isDenied) { return nil }
+            reading = (Self.acls, configuration.auth.paths)
             _ = try Rights.read(configuration.auth)
-            reading = Self.certificates
+            reading = (Self.certificates, configuration.tls.paths)
             _ = try NodeTLS.read(configuration.tls, atStart: true)
             return nil
         } catch {
-            return reading
+            let isDenied = reading.paths.contains(where: Self.isDenied)
+            return Obstacle(file: reading.name, isDenied: isDenied)
         }
+    }
+
+    private static func isDenied(_ path: String) -> Bool {
+        unsafe access(path, R_OK) != 0 && errno == EACCES
     }
 }

@@ -4,13 +4,6 @@ internal import DiscoveryServer
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// `discovery token`: the commands for the tokens of clients.
-struct TokenCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "token", abstract: "Make tokens for ACLs.",
-        subcommands: [NewTokenCommand.self])
-}
-
 /// `discovery token new NAME`: makes a token for clients.
 struct NewTokenCommand: ClientCommand {
     static let configuration = CommandConfiguration(
@@ -44,9 +37,9 @@ struct NewTokenCommand: ClientCommand {
     @Option(
         help: ArgumentHelp(
             """
-            App that the token may read, in the same form as --write. Without this option the \
-            token may read every app. Once any token has this option, clients without a token may \
-            read only the apps in the ACL file's table [others].
+            App that the token may read, in the same form as --write. With '*', or without this \
+            option, the token may read every app. Once any token is limited to some apps, clients \
+            without a token may read only the apps in the ACL file's table [others].
             """,
             valueName: "env/appid"))
     var read: [String] = []
@@ -71,20 +64,16 @@ struct NewTokenCommand: ClientCommand {
     func validate() throws { if file == "" { throw ValidationError("--file needs a path.") } }
 
     func carryOut() throws(CommandFailure) {
-        let made = try Self.explaining { () throws(ConfigurationProblems) in
-            try Server.makeToken(
+        let made = try TokenCommand.explaining { () throws(ConfigurationProblems) in
+            try NewToken(
                 for: name, write: write, read: read, isOperator: isOperator, expires: expires)
         }
         if let file {
-            let hasRights = !write.isEmpty || !read.isEmpty || isOperator || expires != nil
-            var isNew = false
-            try FileEdit.change(file) { text throws(CommandFailure) in
-                isNew = text.isEmpty
-                return try Self.explaining { () throws(ConfigurationProblems) in
-                    try Server.add(made, hasRights: hasRights, to: text, path: file)
-                }
+            try TokenCommand.edit(file) { old throws(ConfigurationProblems) in
+                try old.adding(made)
             }
-            if isNew { StandardStream.error.write(line: "\(file) was new or empty") }
+        } else {
+            for warning in made.warnings { CommandOutput.note("warning: \(warning)") }
         }
         if json {
             let tree = JSONTree.record([
@@ -94,11 +83,5 @@ struct NewTokenCommand: ClientCommand {
         }
         StandardStream.error.write(line: "the token of \(name), shown only now:\n\(made.token)")
         if file == nil { StandardStream.output.write(line: made.lines) }
-    }
-
-    private static func explaining<Value>(_ make: () throws(ConfigurationProblems) -> Value)
-        throws(CommandFailure) -> Value
-    {
-        do { return try make() } catch { throw .broken(error.description) }
     }
 }

@@ -1,0 +1,64 @@
+internal import DiscoveryCommandLine
+internal import DiscoveryCommands
+internal import DiscoveryServer
+internal import DiscoveryWire
+
+/// `discovery token revoke NAME`: takes tokens out of an ACL file.
+struct RevokeTokenCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "revoke",
+        abstract: "Take a token out of an ACL file.",
+        discussion: """
+            Use this command when a token has leaked or has been replaced. The name keeps its \
+            rights, so discovery token new NAME gives it another token. Copy the file to every \
+            node afterwards.
+
+            EXAMPLE
+              $ discovery token revoke shop-team --old --file auth.toml
+              revoked the token 9f86d081 of shop-team in auth.toml
+            """)
+
+    @Argument(help: ArgumentHelp("Name of the team or program.", valueName: "name"))
+    var name: String
+
+    @Argument(
+        help: ArgumentHelp(
+            "ID from discovery token list. Needed only if the name has several tokens.",
+            valueName: "id"))
+    var id: String?
+
+    @Flag(help: "Revoke all tokens of the name but the newest.")
+    var old = false
+
+    @Flag(help: "Revoke all tokens of the name.")
+    var all = false
+
+    @Option(help: ArgumentHelp("ACL file to change.", valueName: "path"))
+    var file: String
+
+    @Flag(help: "Print the revoked IDs as JSON.")
+    var json = false
+
+    func validate() throws {
+        if [id != nil, old, all].count(where: \.self) > 1 {
+            throw ValidationError("Give only one of an ID, --old and --all.")
+        }
+    }
+
+    func carryOut() throws(CommandFailure) {
+        let choice: ACLFile.Choice =
+            id.map { .id($0) } ?? (all ? .all : old ? .allButNewest : .only)
+        // An edit would take a missing file for an empty one, and blame the name.
+        _ = try TokenCommand.explaining { () throws(ConfigurationProblems) in
+            try ACLFile(path: file)
+        }
+        var ids: [String] = []
+        try TokenCommand.edit(file) { before throws(ConfigurationProblems) in
+            let revoked = try before.revoking(choice, of: name)
+            ids = revoked.ids
+            return revoked.file
+        }
+        for id in ids { CommandOutput.note("revoked the token \(id) of \(name) in \(file)") }
+        if json { try CommandOutput.write(line: JSONTree.record(["revoked": .texts(ids)]).json) }
+    }
+}
