@@ -5,9 +5,9 @@ import PackageDescription
 
 /// The APIs of a node, each a folder of Sources/Discovery/Protocols.
 let protocols: [Target] = [
-    api("Bilibili", uses: ["OpenAPIFile"], exclude: ["Files"]),
+    api("NativeAPI", uses: ["OpenAPIFile"], exclude: ["Files"]),
     api("Consul", uses: ["DiscoveryFilter"]),
-    api("Dashboard", uses: ["DashboardFiles", "DiscoveryBilibili"], exclude: ["Files"]),
+    api("Dashboard", uses: ["DashboardFiles", "DiscoveryNativeAPI"], exclude: ["Files"]),
     api("DNS", uses: ["DiscoveryConsul"]),
     api("Envoy"),
     api("Eureka", uses: ["CExpat"]),
@@ -39,7 +39,7 @@ let program: [Target] = [
         name: "DashboardFiles", path: "Sources/Discovery/Protocols/Dashboard/Files",
         exclude: ["site"]),
     .target(
-        name: "OpenAPIFile", path: "Sources/Discovery/Protocols/Bilibili/Files",
+        name: "OpenAPIFile", path: "Sources/Discovery/Protocols/NativeAPI/Files",
         exclude: ["openapi.json"]),
 
     // docs/internals/architecture.md describes these modules.
@@ -164,7 +164,7 @@ case "":
 case "quick":
     chosen = quickTests
     // `make run` optimises only the modules that the native API needs.
-    let foreign = protocols.map(\.name).filter { $0 != "DiscoveryBilibili" }
+    let foreign = protocols.map(\.name).filter { $0 != "DiscoveryNativeAPI" }
     everything.add(
         ["-Onone"], in: .release,
         to: foreign + ["DiscoveryCommands", "DiscoveryFilter", "DiscoveryGoNodes"])

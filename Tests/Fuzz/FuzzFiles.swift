@@ -1,5 +1,5 @@
-internal import DiscoveryBilibili
 internal import DiscoveryCore
+internal import DiscoveryNativeAPI
 internal import DiscoveryWire
 
 @testable internal import DiscoveryEnvoy

@@ -3,9 +3,9 @@ import DiscoveryWire
 import TestSupport
 import Testing
 
-@testable import DiscoveryBilibili
 @testable import DiscoveryCore
 @testable import DiscoveryHTTP
+@testable import DiscoveryNativeAPI
 @testable import DiscoveryServer
 
 let silentLogger = Logger(settings: LogSettings()) { _ in }
@@ -16,7 +16,7 @@ func appKey(_ appid: String, env: String = "dev") throws -> AppKey {
     try #require(AppKey(env: bytes(env), appid: bytes(appid)))
 }
 
-func bilibili(_ format: ResponseFormat) -> AnyEncoder { BilibiliEncoder.shared(for: format) }
+func bilibili(_ format: ResponseFormat) -> AnyEncoder { NativeEncoder.shared(for: format) }
 
 /// A view that claims to have so many bytes of instances.
 func view(_ appid: String = "a", byteCount: Int = 0, schedule: ZoneSchedule? = nil) throws

@@ -26,7 +26,7 @@ enum Rules {
     ]
 
     static let protocols = [
-        "Bilibili", "Consul", "Dashboard", "DNS", "Envoy", "Eureka", "Prometheus",
+        "NativeAPI", "Consul", "Dashboard", "DNS", "Envoy", "Eureka", "Prometheus",
     ]
 
     static func length(_ file: SourceFile) -> [Violation] {

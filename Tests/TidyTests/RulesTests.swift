@@ -47,7 +47,7 @@ import Testing
         #expect(lines(Rules.imports, server, "import struct Foundation.URL\nimport Glibc") == [1])
         #expect(lines(Rules.imports, server, "import FoundationEssentials") == [])
         #expect(lines(Rules.imports, "Sources/Discovery/HTTP/A.swift", "import CLibevent") == [])
-        #expect(lines(Rules.imports, server, "import DiscoveryBilibili") == [1])
+        #expect(lines(Rules.imports, server, "import DiscoveryNativeAPI") == [1])
         let line = "internal import DiscoveryServer"
         #expect(lines(Rules.imports, "Sources/Discovery/Commands/A.swift", line) == [1])
         #expect(lines(Rules.imports, "Sources/Discovery/Program/A.swift", line) == [])

@@ -1,10 +1,10 @@
-internal import DiscoveryBilibili
 internal import DiscoveryConsul
 internal import DiscoveryCore
 internal import DiscoveryDNS
 internal import DiscoveryDashboard
 internal import DiscoveryEnvoy
 internal import DiscoveryEureka
+internal import DiscoveryNativeAPI
 internal import DiscoveryPrometheus
 package import DiscoveryProtocolKit
 internal import DiscoveryShared
@@ -12,7 +12,7 @@ internal import DiscoveryShared
 /// The protocols of a node, with their settings.
 package struct Protocols: Equatable, Sendable {
     package static let builtIn: [any RegistryProtocol.Type] = [
-        BilibiliProtocol.self,
+        NativeProtocol.self,
         ConsulProtocol.self,
         DashboardProtocol.self,
         DNSProtocol.self,

@@ -1,6 +1,6 @@
-import DiscoveryBilibili
 import DiscoveryCore
 import DiscoveryHTTP
+import DiscoveryNativeAPI
 import DiscoveryWire
 import TestSupport
 import Testing

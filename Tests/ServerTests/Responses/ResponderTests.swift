@@ -4,8 +4,8 @@ import DiscoveryWire
 import TestSupport
 import Testing
 
-@testable import DiscoveryBilibili
 @testable import DiscoveryCore
+@testable import DiscoveryNativeAPI
 @testable import DiscoveryServer
 
 @Suite struct ResponderTests {

@@ -88,7 +88,7 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     version = subprocess.check_output([DISCOVERY, "--version"], text=True).split()[1]
     assert api.file["info"]["version"] == version
     api.schema.validate()
-    source = (ROOT / "Sources/Discovery/Wire/Requests/Route.swift").read_text()
+    source = (ROOT / "Sources/Discovery/Wire/NativeAPI/Requests/Route.swift").read_text()
     routes = set(re.findall(r'case \.\w+: "(.+)"', source)) - {"exchange"}
     assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
 

@@ -1,7 +1,7 @@
 internal import DashboardFiles
-internal import DiscoveryBilibili
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryNativeAPI
 package import DiscoveryProtocolKit
 internal import DiscoveryWire
 
@@ -53,7 +53,7 @@ package struct DashboardProtocol: RegistryProtocol {
                 return .operation(.query(Query(scope, wait: Query.Wait(hold: Self.hold))))
             })
         routes.append(StatusQuery.route(at: "/ui/status", in: context))
-        let decoder = BilibiliDecoder(context)
+        let decoder = NativeDecoder(context)
         let native: [Route] = hasActions ? [.consumers, .drain, .undrain] : [.consumers]
         return routes + native.map { decoder.route($0, at: "/ui/\($0.name)") }
     }

@@ -9,7 +9,7 @@ struct SearchQuery: ResponseEncoder {
     fileprivate var search = InstanceSearch()
 
     static func route(in context: ProtocolContext) -> HTTPRoute {
-        let plain = BilibiliEncoder.shared(for: .plain)
+        let plain = NativeEncoder.shared(for: .plain)
         var route = HTTPRoute("search", [.get], Route.search.path, .query, encoder: plain) {
             request, _, _ throws(Rejection) in
             let parameters = Parameters(queryOf: request)
@@ -35,11 +35,11 @@ struct SearchQuery: ResponseEncoder {
         -> ResponseHead
     {
         guard case .catalog(let view) = outcome else {
-            return try BilibiliEncoder.shared(for: .plain).base.encode(outcome, into: &body)
+            return try NativeEncoder.shared(for: .plain).base.encode(outcome, into: &body)
         }
         try body.stream { out, spill throws(MemoryShortage) in
             try search.append(view, to: &out, spill)
         }
-        return BilibiliHeads.head(code: 0)
+        return NativeHeads.head(code: 0)
     }
 }

@@ -20,10 +20,10 @@ package enum StatusQuery {
             -> ResponseHead
         {
             guard case .status(let facts) = outcome else {
-                return try BilibiliEncoder.shared(for: .plain).base.encode(outcome, into: &body)
+                return try NativeEncoder.shared(for: .plain).base.encode(outcome, into: &body)
             }
             body.bytes += status(facts).response.utf8
-            return BilibiliHeads.head(code: 0)
+            return NativeHeads.head(code: 0)
         }
 
         static func == (one: Encoder, other: Encoder) -> Bool { one.id == other.id }

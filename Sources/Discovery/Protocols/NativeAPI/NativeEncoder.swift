@@ -4,7 +4,7 @@ internal import DiscoveryWire
 
 /// Writes responses as Go nodes do. The bytes of an app are a fragment, so all responses about it
 /// share them.
-struct BilibiliEncoder: ResponseEncoder {
+struct NativeEncoder: ResponseEncoder {
     let format: ResponseFormat
     /// Go clients replace the addresses of their nodes by those that `infra.discovery` has. A token
     /// in the addresses, `x:TOKEN@host:port`, would be lost. So these clients get the nodes without
@@ -31,7 +31,7 @@ struct BilibiliEncoder: ResponseEncoder {
             }
         default: ResponseWriter.append(outcome, as: format, to: &body.bytes)
         }
-        return BilibiliHeads.head(code: format.code(of: outcome))
+        return NativeHeads.head(code: format.code(of: outcome))
     }
 
     func fragment(of view: AppView) -> (any FragmentEncoder)? { appFragment(of: view) }
@@ -60,7 +60,7 @@ struct BilibiliEncoder: ResponseEncoder {
     }
 
     static let blademasterPolls = AnyEncoder(
-        BilibiliEncoder(format: .polls, hidesGuessedShapes: true))
+        NativeEncoder(format: .polls, hidesGuessedShapes: true))
 
     private static let plain = make(.plain)
     private static let renew = make(.renew)
@@ -71,7 +71,7 @@ struct BilibiliEncoder: ResponseEncoder {
     private static let deltas = make(.deltas)
 
     private static func make(_ format: ResponseFormat) -> AnyEncoder {
-        AnyEncoder(BilibiliEncoder(format: format))
+        AnyEncoder(NativeEncoder(format: format))
     }
 }
 
@@ -107,14 +107,14 @@ struct PeerEncoder: ResponseEncoder {
 
     init(_ id: NodeID, isStoreFailing: @escaping @Sendable () -> Bool) {
         (self.id, self.isStoreFailing) = (id, isStoreFailing)
-        let status = BilibiliHeads.status(0)
+        let status = NativeHeads.status(0)
         let identity = [
             (NodeHeader.name, NodeHeader.value(id)), (VersionsHeader.name, VersionsHeader.value),
             (CapabilitiesHeader.name, CapabilitiesHeader.value),
         ]
         nodes = ResponseHead(
             status: 200, contentType: ResponseHead.json,
-            headers: [status, BilibiliHeads.trace] + identity)
+            headers: [status, NativeHeads.trace] + identity)
         exchanged = ResponseHead(
             status: 200, contentType: PeerRequestWriter.exchangeType, headers: [status] + identity)
     }
@@ -129,7 +129,7 @@ struct PeerEncoder: ResponseEncoder {
         return switch outcome {
         case .nodes: nodes
         case .exchanged: exchanged
-        default: BilibiliHeads.head(code: ResponseFormat.plain.code(of: outcome))
+        default: NativeHeads.head(code: ResponseFormat.plain.code(of: outcome))
         }
     }
 

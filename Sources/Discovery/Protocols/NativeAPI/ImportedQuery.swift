@@ -12,7 +12,7 @@ struct ImportedQuery: ResponseEncoder {
     static var route: HTTPRoute {
         var route = HTTPRoute(
             "imported", [.get], Route.imported.path, .query,
-            encoder: BilibiliEncoder.shared(for: .plain)
+            encoder: NativeEncoder.shared(for: .plain)
         ) {
             request, _, _ throws(Rejection) in
             let parameters = Parameters(queryOf: request)
@@ -35,7 +35,7 @@ struct ImportedQuery: ResponseEncoder {
         -> ResponseHead
     {
         guard case .catalog(let view) = outcome else {
-            return try BilibiliEncoder.shared(for: .plain).base.encode(outcome, into: &body)
+            return try NativeEncoder.shared(for: .plain).base.encode(outcome, into: &body)
         }
         return try body.respond(from: ImportedList.self, source, of: view) {
             list, body throws(MemoryShortage) in

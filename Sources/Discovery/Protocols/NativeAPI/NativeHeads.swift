@@ -2,7 +2,7 @@ internal import DiscoveryProtocolKit
 
 /// The heads of Go nodes: HTTP 200 whatever the outcome, because kratos v2 takes any other status
 /// for a success.
-enum BilibiliHeads {
+enum NativeHeads {
     static let trace: HTTPHeader = ("Kratos-Trace-Id", "")
 
     static func status(_ code: Int) -> HTTPHeader { ("Kratos-Status-Code", "\(code)") }

@@ -6,12 +6,12 @@ internal import OpenAPIFile
 
 /// The API of bilibili/discovery, with this project's additions and the exchange between nodes.
 /// Its bytes are read and written in `Wire`, because peers, commands and the library use them too.
-package struct BilibiliProtocol: RegistryProtocol {
+package struct NativeProtocol: RegistryProtocol {
     /// How `fetch` and `fetchs` write `instances`. Go nodes write a map of zones, but stock brpc
     /// reads only an array. A client of one kind breaks on the form of the other.
     private enum ShapeSetting: String, CaseIterable { case map, array }
 
-    package static let routingErrorHeaders = [BilibiliHeads.trace]
+    package static let routingErrorHeaders = [NativeHeads.trace]
 
     package let shape: InstancesShape
 
@@ -21,7 +21,7 @@ package struct BilibiliProtocol: RegistryProtocol {
     }
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
-        let decoder = BilibiliDecoder(context, shape: shape)
+        let decoder = NativeDecoder(context, shape: shape)
         let file = HTTPRoute(
             "openapi", [.get], "/discovery/openapi.json", .query,
             encoder: AnyEncoder(StatusEncoder())

@@ -4,7 +4,7 @@ package import DiscoveryProtocolKit
 package import DiscoveryWire
 
 /// Decodes the requests of one loop, and keeps its buffers between them.
-package final class BilibiliDecoder {
+package final class NativeDecoder {
     private var reader: RequestReader
     private let peers: AnyEncoder
 
@@ -17,7 +17,7 @@ package final class BilibiliDecoder {
         let encoder =
             switch route {
             case .nodes, .exchange: peers
-            default: BilibiliEncoder.shared(for: .plain)
+            default: NativeEncoder.shared(for: .plain)
             }
         var served = HTTPRoute(
             route.name, [route.isPost ? .post : .get], path, route.kind, encoder: encoder
@@ -72,11 +72,11 @@ package final class BilibiliDecoder {
         case .poll where hasPassword(request), .polls where hasPassword(request),
             .deltas where hasPassword(request):
             AnyEncoder(
-                BilibiliEncoder(
+                NativeEncoder(
                     format: format, hidesNodeAddresses: true,
                     hidesGuessedShapes: isOfBlademaster(request)))
-        case .polls where isOfBlademaster(request): BilibiliEncoder.blademasterPolls
-        default: BilibiliEncoder.shared(for: format)
+        case .polls where isOfBlademaster(request): NativeEncoder.blademasterPolls
+        default: NativeEncoder.shared(for: format)
         }
     }
 
