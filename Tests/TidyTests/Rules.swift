@@ -75,7 +75,7 @@ enum Rules {
             }
             if protocols.contains(where: { module == "Discovery\($0)" }),
                 !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift",
-                !file.isUnder("Sources/Discovery/Commands/Mirror")
+                !file.isUnder("Sources/Discovery/Commands/Writing/Mirror")
             {
                 return "only Protocols.swift and the mirror name a protocol: go through the gateway"
             }
