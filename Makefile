@@ -62,8 +62,9 @@ all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
 ONLY = $(firstword $(subst ., ,$(NAME)))
 SUITE = $(word 2,$(subst /, ,$(subst ., ,$(NAME))))
 # An edit of Core recompiles all its tests, so the files of the other suites are left out.
-OTHER_SUITES = $(if $(wildcard $(filter Tests/CoreTests/%,Tests/$(ONLY)/$(SUITE).swift)), \
-    $(filter-out $(SUITE).swift,$(notdir $(wildcard Tests/CoreTests/*Tests.swift))))
+CORE_SUITES = $(patsubst Tests/CoreTests/%,%,$(wildcard Tests/CoreTests/*/*Tests.swift))
+OTHER_SUITES = $(if $(and $(filter CoreTests,$(ONLY)),$(filter %/$(SUITE).swift,$(CORE_SUITES))), \
+    $(filter-out %/$(SUITE).swift,$(CORE_SUITES)))
 only = $(call swiftpm,$(1),'$(ONLY) $(OTHER_SUITES)',$(TEST_FLAGS) $(IN_TRIAL))
 # The program of the system tests. `BUILD_PROGRAM=` takes the one that `make test-all` has built.
 PROGRAM := .build-all/debug/discovery

@@ -81,7 +81,7 @@ import Testing
             func free() {}
             """
         #expect(lines(Rules.sharing, "Tests/CoreTests/ATests.swift", text) == [2, 8])
-        #expect(lines(Rules.sharing, "Tests/CoreTests/TestNode.swift", text) == [])
+        #expect(lines(Rules.sharing, "Tests/CoreTests/Harness/TestNode.swift", text) == [])
     }
 
     @Test func `debts are found`() {
