@@ -98,11 +98,15 @@ PHONY := help deps build run cluster test test-fast test-bench test-example lint
     draft-release
 .PHONY: $(PHONY)
 
+# Prints the comment above each target whose name the pattern $(2) does (~) or does not (!~) match.
+describe = awk -F : '/^[a-z-]+:/ && text != "" && $$1 $(1) /^($(2))$$/ \
+    { printf "  %-18s %s\n", $$1, text } { text = /^\# / ? substr($$0, 3) : "" }' Makefile
+FIRST_TARGETS := run|try|cluster|test|package
+
 # List the targets.
 help:
-	@awk '/^# / { text = substr($$0, 3) } \
-	    /^[a-z-]+:/ { if (text != "") printf "%-12s %s\n", substr($$1, 1, length($$1) - 1), text } \
-	    !/^# / { text = "" }' Makefile
+	@echo 'To begin with:'; $(call describe,~,$(FIRST_TARGETS))
+	@echo; echo 'Further targets:'; $(call describe,!~,$(FIRST_TARGETS))
 
 # Install the libraries and tools that are missing. Swift itself has to be there.
 deps:
@@ -122,7 +126,7 @@ $(PROFILE): Package.swift $(shell find Sources -type f) | deps
 # Links the debug or release program ($(1)) into .build/bin, where the quick start finds it.
 publish = mkdir -p .build/bin && ln -sf ../trial/$(1)/discovery .build/bin/discovery
 
-# Build an optimised node to try out, in about half the time of `make build`.
+# Build an optimised node to try out, without the slow link of `make build`.
 trial: deps
 	@[ -e $(TRIAL)/release/discovery ] || \
 	    echo "On two cores the first build takes 3 to 10 minutes. 'make try' is quicker."

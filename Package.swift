@@ -163,17 +163,14 @@ case "":
     chosen = [example] + quickTests.filter { $0.name != "SmokeTests" }
 case "quick":
     chosen = quickTests
-    // `make run` optimises only the modules that the native API needs.
-    let foreign = protocols.map(\.name).filter { $0 != "DiscoveryNativeAPI" }
-    everything.add(
-        ["-Onone"], in: .release,
-        to: foreign + ["DiscoveryCommands", "DiscoveryFilter", "DiscoveryGoNodes"])
 case "all":
     chosen = everything
     // Unoptimised simulations would take most of the time of all tests. Assertions stay on.
-    everything.add(
-        ["-O", "-assert-config", "Debug"], in: .debug,
-        to: ["DiscoveryModel", "DiscoveryText", "DiscoveryCore", "DiscoveryWire", "Simulator"])
+    let simulated = ["Model", "Text", "Core", "Wire"].map { "Discovery\($0)" } + ["Simulator"]
+    for target in everything where simulated.contains(target.name) {
+        target.swiftSettings?.append(
+            .unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug)))
+    }
 case let choice:
     // The first word names a target, and further words name files to leave out of it.
     let words = choice.split(separator: " ").map(String.init)
@@ -268,14 +265,6 @@ extension Target {
         guard names.insert(name).inserted else { return }
         for case .byNameItem(let name, _) in dependencies {
             targets.first { $0.name == name }?.collectNames(in: &names, among: targets)
-        }
-    }
-}
-
-extension [Target] {
-    func add(_ flags: [String], in configuration: BuildConfiguration, to names: [String]) {
-        for target in self where names.contains(target.name) {
-            target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: configuration)))
         }
     }
 }

@@ -18,6 +18,15 @@ def run(*words, **variables):
         capture_output=True)
 
 
+class Help(unittest.TestCase):
+    def test_the_targets_of_a_newcomer_come_first(self):
+        parts = run("make", "--silent", "help").stdout.split("\n\n")
+        first, rest = ([line.split()[0] for line in part.splitlines()[1:]] for part in parts)
+        self.assertEqual(first, ["run", "try", "cluster", "test", "package"])
+        self.assertIn("lint", rest)
+        self.assertFalse(set(first) & set(rest))
+
+
 class ReleaseCheck(unittest.TestCase):
     def test_a_failed_part_is_named_and_stops_no_other(self):
         made = run("make", "release-check", "PARTS=simulate help", "SWIFT=false")
