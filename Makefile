@@ -129,7 +129,7 @@ publish = mkdir -p .build/bin && ln -sf ../trial/$(1)/discovery .build/bin/disco
 # Build an optimised node to try out, without the slow link of `make build`.
 trial: deps
 	@[ -e $(TRIAL)/release/discovery ] || \
-	    echo "On two cores the first build takes 3 to 10 minutes. 'make try' is quicker."
+	    echo "On two cores the first build takes 4 to 12 minutes. 'make try' is quicker."
 	$(call swiftpm,build,quick,$(IN_TRIAL)) -c release --product discovery \
 	    --static-swift-stdlib -Xswiftc -use-ld=lld -debug-info-format none
 

@@ -14,8 +14,8 @@ struct OrderOptions: ParsableArguments {
     @OptionGroup var format: OutputOptions
 
     static let whoMay = """
-        Run the command on a node's machine or at an address in cluster.allow, or set \
-        DISCOVERY_TOKEN to the cluster.token of the nodes.
+        Set DISCOVERY_TOKEN to an operator's token. The cluster.token works too. No token is \
+        needed at an address in cluster.allow, or by default on a node's machine.
         """
 
     /// Ends a rule. `nothing`: the message if there is none.

@@ -50,8 +50,7 @@ struct DrainCommand: ClientCommand {
             program, because some clients call once more.
 
             To drain an instance, you must be an operator, or in a team that may write the app. \
-            Run the command on a node's machine or at an address in cluster.allow, or set \
-            DISCOVERY_TOKEN to the cluster.token of the nodes or to the token of a team.
+            \(OrderOptions.whoMay)
 
             EXAMPLE
               $ discovery drain demo.hello host-3 --for 2h --reason "new disk"
