@@ -11,6 +11,8 @@ package struct NativeProtocol: RegistryProtocol {
     /// reads only an array. A client of one kind breaks on the form of the other.
     private enum ShapeSetting: String, CaseIterable { case map, array }
 
+    /// Events and lists of consumers have had this name since release 1.3.
+    package static let name = "bilibili"
     package static let routingErrorHeaders = [NativeHeads.trace]
 
     package let shape: InstancesShape
