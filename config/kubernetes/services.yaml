@@ -3,6 +3,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: discovery-nodes
+  labels:
+    # For a ServiceMonitor's selector and jobLabel: the alerts need the job name discovery.
+    app.kubernetes.io/name: discovery
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

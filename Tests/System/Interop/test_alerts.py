@@ -1,5 +1,6 @@
 """config/monitoring/alerts.yml, judged by Prometheus's own rule engine."""
 import json
+import re
 import subprocess
 import urllib.parse
 
@@ -8,14 +9,18 @@ import yaml
 
 from support import DISCOVERY, ROOT, eventually, free_port, get, instances, needs, post, register
 
+ALERTS = ROOT / "config/monitoring/alerts.yml"
+
 
 @pytest.mark.parametrize("alert, series, values, fires", [
     ("DiscoveryZoneSpills", 'discovery_apps_spilling{zone="a"}', "1+0x20", True),
     ("DiscoveryZoneSpills", 'discovery_apps_spilling{zone="a"}', "0+0x20", False),
-    ("DiscoveryAppFailsOpen", "discovery_apps_failing_open", "0+0x9 2+0x10", True),
-    ("DiscoveryAppFailsOpen", "discovery_apps_failing_open", "0+0x14 2 0", False),
-    ("DiscoverySplitOverloads", "discovery_apps_overloaded", "0 1+0x19", True),
-    ("DiscoverySplitOverloads", "discovery_apps_overloaded", "0+0x9 1+0x10", False),
+    ("DiscoveryProblem", 'discovery_problems{kind="app_failing_open"}', "0+0x9 2+0x10", True),
+    ("DiscoveryProblem", 'discovery_problems{kind="app_failing_open"}', "0+0x14 2 0", False),
+    ("DiscoveryNoTargets", 'up{job="discovery"}', "1+0x20", False),
+    ("DiscoveryNoTargets", 'up{job="discovery"}', "1 1 stale", True),
+    ("DiscoveryNoTargets", 'up{job="discovery",cluster="a"}', "1 1 stale", True),
+    ("DiscoveryNoTargets", 'up{job="discovery-nodes"}', "1+0x20", True),
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "60+0x20", False),
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "0+60x20", True),
     ("DiscoveryImportStale", 'discovery_import_age_seconds{source="a"}', "30 30", True)])
@@ -50,6 +55,30 @@ def test_the_alerts_for_an_app(tmp_path, serving, consumers, alert):
         judge(tmp_path, name, series, name == alert)
 
 
+@pytest.mark.parametrize("alert, series, sound, broken", [
+    ("DiscoveryNoTargets", 'up{job="discovery",', "1+0x20", "1 1 stale"),
+    ("DiscoveryAppsNotScraped", 'up{job="discovery-apps",', "1+0x20", "0+0x20"),
+    ("DiscoveryAppEmpty", 'discovery_app_instances{state="serving",', "3+0x20", "0+0x20"),
+    ("DiscoveryImportStale", "discovery_import_age_seconds{", "30+0x20", "0+60x20"),
+    ("DiscoveryImportStale", "discovery_import_age_seconds{", "30+0x20", "30 30")])
+def test_a_sound_cluster_hides_no_fault_of_another(tmp_path, alert, series, sound, broken):
+    judge(tmp_path, alert, {series + 'cluster="a"}': sound, series + 'cluster="b"}': broken}, True)
+
+
+@pytest.mark.parametrize("cluster, fires", [("a", True), ("b", False)])
+def test_only_the_nodes_of_one_cluster_are_compared(tmp_path, cluster, fires):
+    judge(tmp_path, "DiscoveryNodesDisagree", {
+        'discovery_instances{cluster="a",instance="1"}': "500+0x20",
+        f'discovery_instances{{cluster="{cluster}",instance="2"}}': "20+0x20"}, fires)
+
+
+def test_no_rule_aggregates_over_clusters():
+    rules = yaml.safe_load(ALERTS.read_text())["groups"][0]["rules"]
+    groupings = re.findall(
+        r"\b(?:sum|min|max|avg|count|group)\b ?(by \(cluster)?", " ".join(x["expr"] for x in rules))
+    assert groupings and all(groupings)
+
+
 @needs("prometheus")
 def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs, tmp_path):
     node, admin, server = (f"127.0.0.1:{free_port()}" for _ in range(3))
@@ -61,7 +90,7 @@ def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs, tmp
     for job in settings["scrape_configs"]:
         job["static_configs"] = [{"targets": [admin]}]
     settings["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
-    settings["rule_files"] = [str(ROOT / "config/monitoring/alerts.yml")]
+    settings["rule_files"] = [str(ALERTS)]
     (tmp_path / "prometheus.yml").write_text(json.dumps(settings))
     programs.start(
         "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={server}",
@@ -82,12 +111,12 @@ def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs, tmp
     eventually(lambda: apps('ALERTS{alertname="DiscoveryAppDown"}') == {called}, 30)
     eventually(lambda: apps('ALERTS{alertname="DiscoveryAppEmpty"}') == {"retired"}, 30)
     panel = json.loads((ROOT / "config/monitoring/grafana.json").read_text())["panels"][0]
-    assert apps(panel["targets"][0]["expr"]) == {called, "retired"}
+    assert apps(panel["targets"][0]["expr"].replace("$cluster", ".*")) == {called, "retired"}
 
 
 def judge(tmp_path, alert, series, fires):
     (tmp_path / "test.yml").write_text(yaml.safe_dump({
-        "rule_files": [str(ROOT / "config/monitoring/alerts.yml")],
+        "rule_files": [str(ALERTS)],
         "tests": [{
             "interval": "1m",
             "input_series": [{"series": name, "values": values} for name, values in series.items()],

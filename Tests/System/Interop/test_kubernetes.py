@@ -107,6 +107,13 @@ def test_scaling_keeps_the_stores_and_the_guide_names_their_claims():
     assert f"delete pvc {claim}-discovery-" in GUIDE
 
 
+def test_the_service_with_the_admin_port_has_the_alerts_job_name_as_a_label():
+    service = load("services.yaml")[0]
+    assert "admin" in [port["name"] for port in service["spec"]["ports"]]
+    job = service["metadata"]["labels"]["app.kubernetes.io/name"]
+    assert f'up{{job="{job}"}} == 0' in (ROOT / "config/monitoring/alerts.yml").read_text()
+
+
 def test_every_port_for_clients_is_served_admitted_and_documented():
     def ports(items, name, number):
         return {(each[name], each.get("protocol", "TCP"), each.get(number)) for each in items}
