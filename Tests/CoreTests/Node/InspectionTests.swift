@@ -22,7 +22,7 @@ struct InspectionTests {
             let (inspection, view) = try #require(inspect(app: appKey("a.b")))
             #expect(inspection.inspected?.instances.map(\.host) == ["h1"])
             #expect(inspection.heartbeatAges == [TimeSpan.second])
-            #expect(view == nil && inspection.census == nil)
+            #expect(view == nil)
         }
     }
 

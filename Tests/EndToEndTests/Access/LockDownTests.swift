@@ -18,8 +18,11 @@ extension SideBySideTests {
             let tokens = ["", "wrong", "narrow", "former", GuardedNode.token] + operators
             let pages: [(paths: [String], admitted: [String])] = [
                 (["/livez", "/readyz", "/", "/app.js"], tokens),
-                (["/metrics", "/metrics/apps"], [GuardedNode.token] + operators),
-                (["/backup", "/clients", "/ui/apps", "/ui/status", "//ui/apps", "/x"], operators),
+                (
+                    ["/metrics", "/metrics/apps", "/ui/apps", "/ui/status"],
+                    ["narrow", GuardedNode.token] + operators
+                ),
+                (["/backup", "/clients", "/reload", "/x"], operators),
             ]
             let client = try HTTPClient(port: guarded.node.adminPort)
             for (paths, admitted) in pages {
@@ -131,7 +134,7 @@ extension SideBySideTests {
             let page = "http://127.0.0.1:\(guarded.node.adminPort)/#/apps/demo.app?open=sh001+h1"
             try browser.open(page)
             #expect(try shows("Log in"))
-            try submit("#login", "token", GuardedNode.token)
+            try submit("#login", "token", "former")
             #expect(try shows("refuses this token"))
             try submit("#login", "token", "ann")
             #expect(try shows("Metadata"))

@@ -46,6 +46,14 @@ extension SideBySideTests {
             #expect(try node.metrics().samples.allSatisfy { $0.name != "discovery_requests_total" })
         }
 
+        @Test func `the probes take HAProxy's method OPTIONS, and no other page does`() throws {
+            let node = try NodeProcess()
+            let statuses = try ["/livez", "/readyz", "/backup"].map {
+                try node.adminPage($0, method: "OPTIONS").status
+            }
+            #expect(statuses == [200, 200, 405])
+        }
+
         @Test func `an empty admin address serves no pages`() throws {
             let node = try NodeProcess(admin: "")
             #expect(node.adminPort == 0)

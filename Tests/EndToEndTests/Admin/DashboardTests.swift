@@ -162,7 +162,7 @@ extension SideBySideTests {
             #expect(try group[1].get(poll).code == 0)
             let browser = try Browser()
             try browser.open(address(group[0], "apps/demo.app"))
-            for words in ["<b>web 127.0.0.1, bilibili", "h1 registered by 127.0.0.1"] {
+            for words in ["<b>web 127.0.0.1, native API", "h1 registered by 127.0.0.1"] {
                 #expect(try eventually { try browser.text.contains(words) }, "\(words)")
             }
             try browser.open(address(group[0], "events?kind=removals&since=10m"))

@@ -107,7 +107,7 @@ import Testing
         let refused: [Operation] = [
             try query("open", "secret"), try query("secret", waits: true), .drains,
             .why(EventQuery(app: try appKey("secret"))), .query(Query(.everything)),
-            .inspect(env: bytes("dev")),
+            .inspect(env: bytes("dev"), app: try appKey("secret")),
         ]
         let results = (allows(allowed), allows(refused))
         #expect(!results.0.contains(false) && !results.1.contains(true))

@@ -1,7 +1,7 @@
 /// The states and the consumers of all apps at one moment.
 package struct AppCensus: Sendable {
     /// In no particular order.
-    package let apps: [AppFigures]
+    package var apps: [AppFigures]
     let consumers: PagedArray<ConsumerEntry?>
     let now: Instant
 

@@ -87,7 +87,7 @@ package struct ConsumerPage: Equatable, Sendable {
 /// The consumers that all nodes have seen.
 package struct ConsumerReport: Sendable {
     package struct Row: Sendable {
-        package let consumer: Consumer
+        package var consumer: Consumer
         package var lastRead: WallTime
         /// The address of the node that has served the last read.
         package var node: String
@@ -111,6 +111,8 @@ package struct ConsumerReport: Sendable {
     package var isReadable: @Sendable (AppKey) -> Bool = { _ in true }
     /// Which consumers it may show. Anybody can register an instance at another team's address.
     package var isVisible: @Sendable (Consumer) -> Bool = { _ in true }
+    /// If false, a row names only apps, and no host, address or principal.
+    package var namesClients = true
 
     /// All nodes know the reads since this time.
     package var watchedSince: WallTime { pages.map(\.page.watchedSince).max() ?? time }
@@ -142,6 +144,7 @@ package struct ConsumerReport: Sendable {
             }
             var row = row
             row.caller = apps.count == 1 ? apps.first(where: isReadable) : nil
+            if !namesClients { row.consumer = Consumer(of: consumer.app, client: ClientIdentity()) }
             return row
         }.sorted { $0.lastRead > $1.lastRead }
         return (

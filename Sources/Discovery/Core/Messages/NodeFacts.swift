@@ -8,7 +8,7 @@ package struct NodeFacts: Sendable {
     /// The instances of `infra.discovery`.
     package let registered: [Instance]
     /// Only the apps that fail open or have no serving instance.
-    package let apps: AppCensus
+    package var apps: AppCensus
     package let rules: TrafficListing
     package let stranded: [Census.Stranded]
     /// Whether the caller may learn of an app.

@@ -60,4 +60,6 @@ package struct StateCounts: Equatable, Sendable {
     package mutating func add(_ difference: Int32, to state: InstanceState) {
         counts[state.rawValue] += difference
     }
+
+    mutating func add(_ other: StateCounts) { counts &+= other.counts }
 }

@@ -16,6 +16,18 @@ package final class EnvView: Sendable {
         (self.number, self.age) = (number, age)
     }
 
+    package func filter(_ isIncluded: (AppKey) -> Bool) -> EnvView {
+        EnvView(apps.filter { isIncluded($0.key) }, env: env, number: number, age: age)
+    }
+
+    package var statesByZone: [[UInt8]: StateCounts] {
+        var counts: [[UInt8]: StateCounts] = [:]
+        for zone in apps.lazy.flatMap(\.zones) where zone.count > 0 {
+            counts[zone.name, default: StateCounts()].add(zone.states)
+        }
+        return counts
+    }
+
     /// Leaves out failing and unreachable instances. `usual`: the limit under the node's lease.
     ///
     /// Ages change without a write, so no count of them can be kept. This function and the next

@@ -29,12 +29,14 @@ package struct InspectedApp: Sendable {
         zones.contains { $0.blocks.contains { $0.contains { fits($0.instance) } } }
     }
 
-    /// Up to `countMax` instances that fit. Those that have registered last tend to come first.
-    package func examples(_ countMax: Int, where fits: (Instance) -> Bool) -> [Instance] {
+    /// The first `countMax` instances that fit, by zone and hostname.
+    package func first(_ countMax: Int, where fits: (Instance) -> Bool) -> [Instance] {
         var found: [Instance] = []
-        for member in zones.flatMap(\.members).sorted(by: { $0.slot > $1.slot }) {
-            if found.count == countMax { break }
-            if fits(member.instance) { found.append(member.instance) }
+        for block in zones.lazy.flatMap(\.blocks) {
+            for member in block where fits(member.instance) {
+                found.append(member.instance)
+                if found.count == countMax { return found }
+            }
         }
         return found
     }

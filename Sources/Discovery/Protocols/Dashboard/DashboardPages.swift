@@ -27,14 +27,13 @@ struct DashboardPages {
             }
         members["now"] = .integer(inspection.moment.wall.milliseconds)
         members["env"] = .text(String(decoding: query.env, as: UTF8.self))
-        members["envs"] = .list(
-            Set(report.instances.counts.keys.map(\.env)).map { env in
-                .text(String(decoding: env, as: UTF8.self))
-            }.sorted { $0.text < $1.text })
+        let envs = inspection.viewer?.envs ?? Set(report.instances.counts.keys.map(\.env))
+        members["envs"] = .texts(envs.map { String(decoding: $0, as: UTF8.self) }.sorted())
         members["node"] = .text(query.node.hostname)
         // As text, because the numbers of a browser have no room for it.
         members["changes"] = .text("\(inspection.catalogLatest)")
-        members["hasActions"] = .boolean(query.node.hasActions)
+        members["hasActions"] = .boolean(query.node.hasActions && inspection.viewer == nil)
+        members["showsAllApps"] = .boolean(inspection.showsAllApps)
         members["needsToken"] = .boolean(query.needsToken)
         return .record(members)
     }
@@ -42,7 +41,11 @@ struct DashboardPages {
     private var report: NodeReport { inspection.facts.report }
 
     private var steering: JSONTree {
-        API.Rules(inspection.orders, countMax: Self.rowsMax).tree
+        if inspection.showsAllApps || inspection.inspected != nil {
+            return API.Rules(inspection.orders, countMax: Self.rowsMax).tree
+        }
+        return API.Rules(inspection.orders, of: inspection.facts.isReadable, countMax: Self.rowsMax)
+            .tree
     }
 
     // MARK: Overview
@@ -58,20 +61,25 @@ struct DashboardPages {
                 $0 + view.count(mark, in: $1, overdueAfter: query.node.overdueAfter)
             }
         }
-        let zones = view.heartbeatAges(columns: Self.ages, lease: query.node.lease)
-            .map { (name: String(decoding: $0, as: UTF8.self), ages: $1) }
-        let empty = AppConditions(inspection.facts.apps, env: query.env).apps(.empty)
-        return [
-            "status": status,
-            "empty": .record(["names": .texts(empty.prefix(12)), "total": .count(empty.count)]),
-            "counts": counts, "apps": .count(view.apps.count),
-            "polls": .count(report.waiters),
-            "zones": .list(
-                zones.sorted { $0.name < $1.name }.map { name, ages in
-                    .record(["name": .text(name), "ages": .list(ages.map { .count($0) })])
-                }),
-            "events": events(of: nil, countMax: 12), "steering": steering,
+        let members: [String: JSONTree] = [
+            "status": status, "counts": counts, "zones": zones(of: view),
+            "events": events(of: nil, countMax: 8), "steering": steering,
         ]
+        return members.merging(AppList(query, inspection, view).overview) { $1 }
+    }
+
+    private func zones(of view: EnvView) -> JSONTree {
+        let ages = view.heartbeatAges(columns: Self.ages, lease: query.node.lease)
+        return .list(
+            view.statesByZone.sorted { $0.key.precedes($1.key) }.map { zone, states in
+                .record([
+                    "name": .text(String(decoding: zone, as: UTF8.self)),
+                    "counts": .marks {
+                        if case .state(let state) = $0 { states[state] } else { 0 }
+                    },
+                    "ages": .list((ages[zone] ?? []).map { .count($0) }),
+                ])
+            })
     }
 
     private var status: JSONTree { query.node.status(inspection.facts).body.tree }
@@ -79,8 +87,7 @@ struct DashboardPages {
     // MARK: Apps
 
     private func apps() -> [String: JSONTree] {
-        guard let view, let census = inspection.census else { return [:] }
-        return AppList(query: query, census: census, view: view).members
+        view.map { AppList(query, inspection, $0).page } ?? [:]
     }
 
     private func app(_ app: InspectedApp) -> [String: JSONTree] {
@@ -90,11 +97,12 @@ struct DashboardPages {
             InstanceRow($0, silence: $1, overdueAfter: query.node.overdueAfter)
         }
         var search = TextSearch(query.search)
-        // The sort is stable, so the rows of a state stay in the order of zone and hostname.
         let fitting = all.filter { row in
             (query.only.map(row.has) ?? true) && (query.zone.map { $0 == row.zone } ?? true)
                 && search.matches(row.instance)
-        }.sorted { $0.state < $1.state }
+        }
+        let ranks = fitting.map(\.rank)
+        let shown = fitting.indices.sorted { ranks[$0] < ranks[$1] }.prefix(Self.rowsMax)
         var drains: [InstanceKey: DrainEntry] = [:]
         for entry in inspection.drains { drains[entry.key] = entry }
         let shares = RequestShares(
@@ -105,9 +113,7 @@ struct DashboardPages {
             "total": .count(fitting.count),
             "isFailingOpen": .boolean(all.contains { $0.instance.isFailingOpen }),
             "instances": .list(
-                fitting.prefix(Self.rowsMax).map { row in
-                    instance(row, drains[row.instance.key], shares)
-                }),
+                shown.map { instance(fitting[$0], drains[fitting[$0].instance.key], shares) }),
             "traffic": shares.byZone,
             "subsets": shares.bySubset(
                 of: all.map(\.instance),
@@ -152,14 +158,15 @@ struct DashboardPages {
     // MARK: Nodes
 
     private func nodes() -> [String: JSONTree] {
+        var members: [String: JSONTree] = ["zone": .text(query.node.zone), "status": status]
+        guard inspection.showsAllApps else { return members }
         let census = report.instances
         let count = census.counts.values.reduce(census.unlisted) { $0 + $1.up + $1.waiting }
-        return [
-            "instances": .count(count), "polls": .count(report.waiters),
-            "zone": .text(query.node.zone), "drains": .count(report.drains),
-            "unsaved": .count(report.unsaved),
-            "status": status,
-        ]
+        members["instances"] = .count(count)
+        members["polls"] = .count(report.waiters)
+        members["drains"] = .count(report.drains)
+        members["unsaved"] = .count(report.unsaved)
+        return members
     }
 
     // MARK: Events
@@ -173,8 +180,12 @@ struct DashboardPages {
             filter.kinds = query.kinds
             filter.since = query.age.map { inspection.moment.wall - $0 } ?? .min
         }
+        // An evacuation may concern only denied apps. An app's history has the app's evacuations.
+        let needsApp = app == nil && !inspection.showsAllApps
         let events = inspection.events(countMax, filter) {
-            search.isEmpty || search.matches(Self.texts(of: $0).values.joined(separator: " "))
+            if needsApp, $0.app == nil { return false }
+            return search.isEmpty
+                || search.matches(Self.texts(of: $0).values.joined(separator: " "))
         }
         return .list(
             events.map { event in

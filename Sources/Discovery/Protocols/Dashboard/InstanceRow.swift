@@ -42,6 +42,12 @@ struct InstanceRow {
         isOverdue = instance.isOverdue(at: silence, usual: overdueAfter)
     }
 
+    /// Failing and unreachable instances come first, so that a cut list has them.
+    var rank: (Int, NaturalOrder) {
+        let key = instance.key
+        return (has(.critical) ? 0 : 1, NaturalOrder(key.packed[key.hostname.range]))
+    }
+
     var marks: [Mark] { Mark.all.filter(has) }
 
     func has(_ mark: Mark) -> Bool {

@@ -30,6 +30,9 @@ struct Authorizer {
         _ operation: Operation, _ right: Policy.Right, for caller: Caller, in batch: inout Batch,
         encoder: inout AnyEncoder
     ) throws(Rejection) {
+        if caller.isViewer {
+            return try authorizeViewer(caller, operation.apps(in: batch), right, &encoder)
+        }
         // A filtered catalog would look like an empty registry.
         if caller.hasUnknownToken, rights.isEnforced {
             let isWrite = right == .writeApps
@@ -69,6 +72,29 @@ struct Authorizer {
         case .readAll:
             guard let principal = caller.restricted, principal.read != nil else { return }
             if let rejection = rights.refuse(principal, .read, nil, to: caller) { throw rejection }
+        }
+    }
+
+    /// A viewer only looks, and only at the apps that it may read, also in the mode `report`.
+    private func authorizeViewer(
+        _ caller: Caller, _ apps: [AppKey], _ right: Policy.Right, _ encoder: inout AnyEncoder
+    ) throws(Rejection) {
+        guard let viewer = caller.principal,
+            [.readCatalog, .readEvents, .readConsumers].contains(right)
+        else {
+            let text = "only operators may act in the dashboard, and \(caller.name) is no operator"
+            audit.noteRefusal(
+                "a write refused: \(text) (from \(caller.address))", .refusedWrites,
+                from: caller.source)
+            throw Rejection(text, refusal: .forbidden)
+        }
+        if let denied = apps.first(where: { !viewer.mayRead($0) }) {
+            throw Rejection("\(viewer.name) may not read \(denied.fullName)", refusal: .forbidden)
+        }
+        if right != .readCatalog {
+            encoder = AnyEncoder(ReportFilter(encoder: encoder, for: viewer, isViewer: true))
+        } else if let readable = viewer.readable {
+            encoder = AnyEncoder(CatalogFilter(encoder: encoder, readable: readable))
         }
     }
 

@@ -10,8 +10,10 @@ struct Caller {
     /// The caller has shown `cluster.token`, or has an address in `cluster.allow`. False where
     /// neither is configured, because nobody can show it then.
     var isNode = false
-    /// The caller came through the admin listener.
+    /// The caller came through the admin listener, and is no viewer.
     var isAdmin = false
+    /// The caller has logged in at the admin port with a token that is not an operator's.
+    var isViewer = false
     /// Nil if there are no ACLs. A node has one only if it shows the token of an operator.
     var principal: Principals.Principal?
 
@@ -48,4 +50,13 @@ struct Caller {
 
     /// The end of a refusal, which tells a mistyped token from one that lacks a right.
     var tokenAdvice: String { isTokenIgnored ? "; the token that was sent is unknown" : "" }
+}
+
+extension Caller {
+    /// Only the token counts, and no address.
+    init(viewer: Principals.Principal, source: SourceAddress, address: String) {
+        self.init(
+            source: source, address: address, isViewer: true, principal: viewer,
+            trustsLoopback: false)
+    }
 }

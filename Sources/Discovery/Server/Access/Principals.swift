@@ -166,7 +166,7 @@ private func text(_ items: [some CustomStringConvertible]) -> String {
 /// whose name begins so.
 struct AppPattern: Sendable, Hashable, CustomStringConvertible {
     let description: String
-    private let env: [UInt8]
+    let env: [UInt8]
     private let appid: [UInt8]
     private let isPrefix: Bool
 

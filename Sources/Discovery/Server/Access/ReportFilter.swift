@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 
-/// Shows an encoder only the events and the consumers that a principal may see.
+/// Shows an encoder only the reports, or the parts of them, that a principal may see.
 struct ReportFilter: ResponseEncoder {
     let encoder: AnyEncoder
     /// Nil: every app.
@@ -10,8 +10,11 @@ struct ReportFilter: ResponseEncoder {
     private let writable: [AppPattern]?
     /// Nil for `[others]`.
     private let name: String?
+    /// See `Caller.isViewer`.
+    private let isViewer: Bool
 
-    init(encoder: AnyEncoder, for principal: Principals.Principal) {
+    init(encoder: AnyEncoder, for principal: Principals.Principal, isViewer: Bool = false) {
+        self.isViewer = isViewer
         (self.encoder, readable) = (encoder, principal.readable)
         writable = principal.isOperator ? nil : principal.write
         name = principal.isAnonymous ? nil : principal.name
@@ -23,37 +26,59 @@ struct ReportFilter: ResponseEncoder {
         var outcome = outcome
         switch outcome {
         case .feed(var page):
-            page.events = shown(page.events) { _ in ClientIdentity() }
+            page.events = page.events.compactMap { redact($0) }
             outcome = .feed(page)
         case .events(var report):
             // `why` has shown the address to every reader of the app since release 1.0.
-            report.events = shown(report.events) { ClientIdentity(address: $0.address) }
+            report.events = report.events.compactMap { redact($0, keepsAddress: true) }
             outcome = .events(report)
-        case .consumers(var report, let view):
-            if let readable { report.isReadable = { readable.allowsReading($0) } }
-            if let writable {
-                report.isVisible = { [name] consumer in
-                    consumer.client.principal == name
-                        || writable.contains { $0.matches(consumer.app.packed) }
-                }
+        case .consumers(let report, let view): outcome = .consumers(limited(report), view)
+        case .inspection(var inspection, let view):
+            inspection.facts = limited(inspection.facts)
+            inspection.viewer = Inspection.Viewer(envs: readable.map { Set($0.map(\.env)) }) {
+                redact($0)
             }
-            outcome = .consumers(report, view)
+            outcome = .inspection(inspection, view?.filter(inspection.facts.isReadable))
         default: break
         }
         return try encoder.base.encode(outcome, into: &body)
     }
 
-    /// A rule about many apps may concern any team, so all see it. `hiding`: what is left of an
-    /// author for a principal that may not write the app.
-    private func shown(_ events: [Event], hiding: (ClientIdentity) -> ClientIdentity) -> [Event] {
-        events.compactMap { event in
-            let app = event.app
-            if let app, readable?.allowsReading(app) == false { return nil }
-            guard let writable else { return event }
-            if let app, writable.contains(where: { $0.matches(app.packed) }) { return event }
-            var event = event
-            event.author = hiding(event.author)
-            return event
+    private func limited(_ facts: NodeFacts) -> NodeFacts {
+        guard let readable else { return facts }
+        var facts = facts
+        facts.isReadable = { readable.allowsReading($0) }
+        facts.apps.apps.removeAll { !readable.allowsReading($0.app) }
+        return facts
+    }
+
+    /// A viewer sees which readable apps call each other. Only an app's team sees its clients.
+    private func limited(_ report: ConsumerReport) -> ConsumerReport {
+        var report = report
+        if let readable { report.isReadable = { readable.allowsReading($0) } }
+        guard let writable else { return report }
+        if isViewer {
+            let app = report.query.app.packed
+            report.namesClients =
+                report.query.direction == .consumers && writable.contains { $0.matches(app) }
+        } else {
+            report.isVisible = { [name] consumer in
+                consumer.client.principal == name
+                    || writable.contains { $0.matches(consumer.app.packed) }
+            }
         }
+        return report
+    }
+
+    /// A rule about many apps may concern any team, so all see it. A principal that may not write
+    /// the app does not see the author.
+    private func redact(_ event: Event, keepsAddress: Bool = false) -> Event? {
+        let app = event.app
+        if let app, readable?.allowsReading(app) == false { return nil }
+        guard let writable else { return event }
+        if let app, writable.contains(where: { $0.matches(app.packed) }) { return event }
+        var event = event
+        event.author = ClientIdentity(address: keepsAddress ? event.author.address : "")
+        return event
     }
 }

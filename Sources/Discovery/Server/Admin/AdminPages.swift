@@ -41,19 +41,20 @@ struct AdminPages: Sendable {
         case backup = "/backup"
     }
 
-    /// Responds and returns true if the request may not use the admin port. `isPublic`: whether a
-    /// protocol serves it without a login.
+    /// Responds and returns true if the request may not use the admin port. `routeNeed`: that of
+    /// the protocol's route, if one has the request's path.
     func refuse(
-        _ request: borrowing Request, isPublic: Bool, _ peers: PeerGuard, on loop: EventLoop
+        _ request: borrowing Request, routeNeed: AdminLogin.Need?, _ peers: PeerGuard,
+        on loop: EventLoop
     ) -> Bool {
         // A stranger's web page does not have the token, whatever name it calls the port by.
         guard let login else { return refuseForeignHost(request, on: loop) }
         let need: AdminLogin.Need =
             switch page(of: request) {
             case .live, .ready: .nothing
-            case .metrics, .apps: .reader
-            case .clients, .backup: .operatorRights
-            case nil: isPublic ? .nothing : .operatorRights
+            case .metrics, .apps: .anyToken
+            case .clients, .backup: .operatorToken
+            case nil: routeNeed ?? .operatorToken
             }
         return login.refuse(request, need, peers, on: loop)
     }
@@ -75,7 +76,7 @@ struct AdminPages: Sendable {
         }
     }
 
-    func answer(_ request: borrowing Request, on loop: EventLoop) {
+    func answer(_ request: borrowing Request, _ peers: PeerGuard, on loop: EventLoop) {
         if request.method == .post, request.withTarget({ path, _ in path.holds("/reload") }) {
             if request.withHeader("Origin", { $0 == nil }) {
                 return reload(request.ticket, loop.handle)
@@ -83,18 +84,23 @@ struct AdminPages: Sendable {
             // No page has a button for this, so a browser that sends it was led astray.
             metrics.services.audit.noteWebPage(request, isWrite: true)
         }
-        guard request.method == .get || request.method == .head else {
+        let page = page(of: request)
+        // HAProxy probes with OPTIONS, unless it is told another method.
+        let isProbe = request.method == .other && (page == .live || page == .ready)
+        guard request.method == .get || request.method == .head || isProbe else {
             reply(request, "Method Not Allowed\n", AdminPages.wrongMethod, loop)
             return
         }
-        switch page(of: request) {
+        switch page {
         case .metrics:
             let (ticket, handle, metrics) = (request.ticket, loop.handle, metrics)
             worker.async {
                 let body = SharedBody(Array(metrics.text.utf8))
                 handle.reply(ticket, AdminPages.prometheus, body)
             }
-        case .apps: answerApps(request.ticket, loop.handle)
+        case .apps:
+            answerApps(
+                request.ticket, for: login?.viewer(of: request, peers, on: loop), loop.handle)
         case .live: reply(request, "ok\n", AdminPages.text, loop)
         case .ready: answerReady(request, loop)
         case .clients: reply(request, busiest, AdminPages.text, loop)
@@ -130,12 +136,14 @@ struct AdminPages: Sendable {
     }
 
     /// A node that is not ready may lack instances, so its figures would raise false alerts.
-    private func answerApps(_ ticket: Ticket, _ loop: LoopHandle) {
+    private func answerApps(_ ticket: Ticket, for viewer: Principals.Principal?, _ loop: LoopHandle)
+    {
         worker.async {
             if let cause = whyNotReady {
                 return loop.reply(ticket, Self.notReady, SharedBody(Array(cause.utf8)))
             }
-            let census = metrics.queue.look { $0.appCensus(at: Clocks.now.monotonic) }
+            var census = metrics.queue.look { $0.appCensus(at: Clocks.now.monotonic) }
+            if let viewer { census.apps.removeAll { !viewer.mayRead($0.app) } }
             let page = AppMetrics.page(of: census, appsMax: appsMax)
             loop.reply(ticket, Self.prometheus, SharedBody(page))
         }

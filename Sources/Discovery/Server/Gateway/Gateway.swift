@@ -60,7 +60,7 @@ final class Gateway {
         let (router, method) = (routers[request.listener], request.method)
         let (ticket, now) = (request.ticket, loop.monotonicNanoseconds)
         switch request.withTarget({ path, _ in router.find(method, path) }) {
-        case .failed where isAdmin: context.admin.answer(request, on: loop)
+        case .failed where isAdmin: context.admin.answer(request, authorizer.peers, on: loop)
         case .failed(let response, let row):
             loop.reply(ticket, response.head.http, response.body)
             responses.append(.init(row: row, code: response.head.code, start: now))
@@ -86,12 +86,12 @@ final class Gateway {
 
     private func refusesAdmin(_ request: borrowing Request) -> Bool {
         let (router, method) = (routers[request.listener], request.method)
-        var isPublic = false
+        var need: AdminLogin.Need?
         if case .found(let entry, _) = request.withTarget({ path, _ in router.find(method, path) })
         {
-            isPublic = entry.route.isPublic
+            need = entry.route.isPublic ? .nothing : .anyToken
         }
-        return context.admin.refuse(request, isPublic: isPublic, authorizer.peers, on: loop)
+        return context.admin.refuse(request, routeNeed: need, authorizer.peers, on: loop)
     }
 
     private enum Admission {
@@ -254,12 +254,17 @@ final class Gateway {
     }
 
     private func authenticate(_ request: borrowing Request, _ entry: Router.Entry) -> Caller {
+        let isAdmin = request.listener == context.adminListener
+        if isAdmin,
+            let viewer = context.admin.login?.viewer(of: request, authorizer.peers, on: loop)
+        {
+            return Caller(viewer: viewer, source: request.source, address: request.remoteAddress)
+        }
         var token = entry.route.token?(request)
         if token == nil, entry.route.refusesUnknownToken { token = Token.sent(with: request) }
         return authenticator.caller(
             of: request, token: token,
-            isAdmin: request.listener == context.adminListener,
-            peers: authorizer.peers, principals: context.rights.principals,
+            isAdmin: isAdmin, peers: authorizer.peers, principals: context.rights.principals,
             at: loop.wallSeconds)
     }
 

@@ -28,7 +28,7 @@ struct Policy: Equatable {
     enum RateClass { case free, limited }
 
     /// The queue in which the node lets the operation wait; see `BacklogRooms`.
-    enum Backlog { case sets, comparisons, questions, inspections, orders, eventReaders }
+    enum Backlog { case sets, comparisons, questions, inspections, statuses, orders, eventReaders }
 
     enum Access {
         case read
@@ -63,11 +63,11 @@ struct Policy: Equatable {
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
-            case .status: Policy(.readCatalog, .limited, .read, backlog: .inspections)
+            case .status: Policy(.readCatalog, .limited, .read, backlog: .statuses)
             case .why: Policy(.readEvents, .limited, .read, backlog: .questions)
             case .events: Policy(.readEvents, .limited, .read, backlog: .eventReaders)
             case .consumers: Policy(.readConsumers, .limited, .read, backlog: .inspections)
-            case .inspect: Policy(.readAll, .limited, .read, backlog: .inspections)
+            case .inspect: Policy(.readEvents, .limited, .read, backlog: .inspections)
             case .exchange: Policy(.node, .free, .replication)
             }
     }

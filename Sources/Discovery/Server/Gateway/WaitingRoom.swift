@@ -72,6 +72,8 @@ struct BacklogRooms: Sendable {
     private let questions = WaitingRoom(for: "questions")
     /// Each keeps the node's drains and events, and takes a pass over all instances.
     private let inspections = WaitingRoom(for: "inspections", size: 64)
+    /// Apart from the inspections, so that the open dashboards of a company do not crowd it out.
+    private let statuses = WaitingRoom(for: "status requests", size: 64)
     private let orders = WaitingRoom(for: "traffic rules")
     private let eventReaders = WaitingRoom(for: "readers of events")
 
@@ -81,6 +83,7 @@ struct BacklogRooms: Sendable {
         case .comparisons: comparisons
         case .questions: questions
         case .inspections: inspections
+        case .statuses: statuses
         case .orders: orders
         case .eventReaders: eventReaders
         }

@@ -163,6 +163,14 @@ extension API.Rules {
         spilling = listing.spilling.map { String(text: $0) }
         warnings = Array(listing.warnings.prefix(countMax))
     }
+
+    /// Only the rules of single apps, because the other rules have counts that cover all apps.
+    package init(_ listing: TrafficListing, of isIncluded: (AppKey) -> Bool, countMax: Int) {
+        rules = listing.entries.filter { $0.subject.app.map(isIncluded) == true }.prefix(countMax)
+            .map(API.Rule.init)
+        warnings = listing.faults.filter { isIncluded($0.app) }.prefix(countMax)
+            .map { "\($0.rule): \($0.cause)" }
+    }
 }
 
 extension API.Rule {

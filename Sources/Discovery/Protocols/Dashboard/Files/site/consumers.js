@@ -1,11 +1,15 @@
+import { appLink } from "./address.js";
 import { and, clock, h, many } from "./parts.js";
 
 /** @typedef {{all_apps: boolean, caller: string, host: string, address: string, protocol: string,
- *     principal: string, last_read: number}} Consumer */
+ *     principal: string, last_read: number, env: string, appid: string}} Consumer */
 /** @typedef {{consumers: Consumer[], complete: boolean, truncated: boolean, unheard: string[],
  *     watched_since: number}} Report */
 
 const groupsMax = 12;
+
+/** @type {(protocol: string) => string} */
+const protocolName = (protocol) => (protocol === "bilibili" ? "native API" : protocol);
 
 /**
  * The consumers of one calling app, or else of one host, are one line. The latest is first.
@@ -22,12 +26,12 @@ function grouped(all) {
     return [...groups.values()];
 }
 
-/** @type {(group: Consumer[], appLink: (id: string) => Element) => Element} */
-function line(group, appLink) {
+/** @type {(group: Consumer[]) => Element} */
+function line(group) {
     const [first] = group;
     const details = [
         group.length > 1 ? many(group.length, "client") : first.address,
-        ...new Set(group.flatMap((one) => [one.protocol, one.principal])),
+        ...new Set(group.flatMap((one) => [protocolName(one.protocol), one.principal])),
         first.all_apps && "reads all apps",
     ].filter((text) => text && (first.caller || first.host || text !== first.address));
     return h("li", null,
@@ -44,16 +48,16 @@ const caveats = (report) =>
         report.unheard.length > 0 && `No answer from ${and(report.unheard)}.`));
 
 /**
- * Who has read an app at any node, with the time of the last read.
- * @type {(report: Report | undefined, appLink: (id: string) => Element) => Element}
+ * Who has read an app at any node, with the time of the last read. The node names the clients only
+ * to operators and to the app's team.
+ * @type {(report: Report) => Element}
  */
-export function consumers(report, appLink) {
-    const groups = grouped(report?.consumers ?? []);
-    return h("section", null, h("h2", null, "Consumers ", h("small", null, "and their last read")),
-        !report && h("p", { class: "quiet" }, "Asking the nodes…"),
-        report && !groups.length && h("p", { class: "quiet" }, "No node has seen a consumer."),
-        h("ul", { class: "callers" }, groups.slice(0, groupsMax).map((one) => line(one, appLink))),
+export function consumers(report) {
+    const groups = grouped(report.consumers.filter((one) => one.address || one.host));
+    return h("section", { "data-key": "consumers", class: "consumers" },
+        groups.length > 0 && h("h2", null, "Consumers ", h("small", null, "and their last read")),
+        h("ul", { class: "callers" }, groups.slice(0, groupsMax).map(line)),
         groups.length > groupsMax && h("p", { class: "quiet" },
             `${groups.length - groupsMax} more: `, h("code", null, "discovery consumers")),
-        report && caveats(report));
+        caveats(report));
 }

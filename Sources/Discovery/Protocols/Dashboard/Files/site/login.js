@@ -3,7 +3,10 @@
 import { h } from "./parts.js";
 
 /// The tab keeps the token over a reload. No other site can read it, or make the browser send it.
-const key = "token";
+// One proxy may serve several clusters under different paths.
+const key = `token ${location.pathname}`;
+/** A frozen node closes no connection. */
+const timeout = 15000;
 let isNeeded = false, wasRefused = false;
 
 export const needsLogin = () => isNeeded;
@@ -13,7 +16,8 @@ export const isLoggedIn = () => sessionStorage.getItem(key) !== null;
 export async function call(address, options = {}, token = "") {
     const sent = token || sessionStorage.getItem(key);
     const headers = sent ? { "Discovery-Token": sent } : {};
-    const reply = await fetch(address, { ...options, headers });
+    const reply = await fetch(address,
+        { ...options, headers, signal: AbortSignal.timeout(timeout) });
     // A reply to a request from before the login says nothing about the new token.
     if (reply.status === 401 && sent === sessionStorage.getItem(key)) {
         [isNeeded, wasRefused] = [true, wasRefused || sent !== null];
@@ -36,7 +40,7 @@ export function logOut() {
 
 export const loginPage = () => [
     h("h1", null, "Log in"),
-    h("p", { class: "lead" }, "Give the token of an operator, or the cluster token."),
+    h("p", { class: "lead" }, "Give any valid token. You will see the apps that it may read."),
     h("form", { id: "login" },
         h("input", { type: "password", name: "token", required: "", "aria-label": "Token",
             autocomplete: "current-password" }),

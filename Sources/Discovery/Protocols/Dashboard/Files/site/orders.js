@@ -29,7 +29,8 @@ function effect(order) {
  * @type {(steering: Steering) => Element | false}
  */
 export const orders = ({ orders: all, spilling, warnings = [] }) =>
-    all.length + warnings.length > 0 && h("section", null, h("h2", null, "Traffic rules"),
+    all.length + warnings.length > 0 && h("section", { "data-key": "rules" },
+        h("h2", null, "Traffic rules"),
         warnings.map((text) => h("p", { class: "warning" }, text)),
         spilling.length > 0
             && h("p", { class: "lead" }, `Requests spill over from ${and(spilling)}.`),
@@ -58,7 +59,7 @@ function causes(from, to, isRuled, { orders: all, spilling }) {
 }
 
 /**
- * One band for each zone that gets requests of callers in a zone, as wide as its share.
+ * Where the requests from one zone go. If several zones get them, each has a band of its share.
  * @type {(row: {from: string, to: [string, number][], bySchedule: boolean}, steering: Steering)
  *     => Element}
  */
@@ -76,21 +77,43 @@ export function traffic({ from, to, bySchedule }, steering) {
     return h("div", { class: "zone" },
         h("p", null, "From ", h("b", null, from), ": ", and(words) || "nowhere",
             why.length > 0 && h("small", null, ` by ${and(why)}`)),
-        h("svg", { class: "traffic", role: "img", viewBox: "0 0 100 22", height: 22,
-            preserveAspectRatio: "none",
+        to.length > 1 && h("svg", { class: "traffic", role: "img", viewBox: "0 0 100 22",
+            height: 22, preserveAspectRatio: "none",
             "aria-label": `Callers in ${from}: ${and(words)}` }, bands));
+}
+
+/** style.css has so many colours for the values of a split. */
+const colourCount = 4;
+
+/** @type {(index: number) => string} */
+const colour = (index) => `subset-${index % colourCount}`;
+
+/** @type {(from: string, shares: number[], names: string[]) => Element} */
+function subsetBar(from, shares, names) {
+    let start = 0;
+    const bands = shares.map((share, index) => {
+        const x = start / 10;
+        start += share;
+        return h("rect", { class: colour(index), x, width: share / 10, height: 22 },
+            h("title", null, `${names[index]}: ${share / 10} %`));
+    });
+    const words = shares.map((share, index) => `${share / 10} % to ${names[index]}`);
+    return h("div", { class: "zone", "data-key": `split ${from}` },
+        h("p", { class: "legend" }, h("span", null, "From ", h("b", null, from), ": "),
+            words.map((text, index) => h("span", { class: colour(index) }, text))),
+        h("svg", { class: "traffic", viewBox: "0 0 100 22", height: 22,
+            preserveAspectRatio: "none", "aria-hidden": "true" }, bands));
 }
 
 /**
  * The share of each version in the requests from each zone; nothing for an app with one version.
+ * Zones with equal shares have one bar.
  * @type {(all: {by: string, values: string[], rows: {from: string, shares: number[]}[]})
- *     => Element | false}
+ *     => Element[] | false}
  */
-export const subsets = ({ by, values, rows }) =>
-    values.length > 1 && h("table", { class: "subsets", "aria-label": `Shares by ${by}` },
-        h("thead", null, h("tr", null, h("th", { scope: "col" }, `By ${by}`),
-            rows.map(({ from }) => h("th", { scope: "col" }, `From ${from}`)))),
-        h("tbody", null, values.map((value, index) => h("tr", { "data-key": value },
-            h("th", { scope: "row" }, value || "none"),
-            rows.map(({ from, shares }) =>
-                h("td", { "data-label": `from ${from}` }, `${shares[index] / 10} %`))))));
+export function subsets({ by, values, rows }) {
+    const names = values.map((value) => (value ? `${by} ${value}` : `no ${by}`));
+    const isUniform = new Set(rows.map(({ shares }) => shares.join())).size === 1;
+    const bars = isUniform ? [{ ...rows[0], from: and(rows.map(({ from }) => from)) }] : rows;
+    return values.length > 1 && bars.map(({ from, shares }) => subsetBar(from, shares, names));
+}
