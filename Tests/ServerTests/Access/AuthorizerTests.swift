@@ -34,10 +34,9 @@ import Testing
     private mutating func allows(_ operations: [Operation]) -> [Bool] {
         operations.map { operation in
             var encoder = bilibili(.plain)
-            let right = Policy(of: operation).right
             do {
                 try authorizer.authorize(
-                    operation, right, for: caller, in: &batch, encoder: &encoder)
+                    operation, for: caller, in: &batch, encoder: &encoder)
             } catch {
                 return false
             }

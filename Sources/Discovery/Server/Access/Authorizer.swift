@@ -24,12 +24,16 @@ struct Authorizer {
         }
     }
 
-    /// Throws if the caller lacks the right. Where a read may go on without some apps, hides them:
-    /// in the batch, or behind the encoder.
+    /// The one decision for requests, streams and messages. Throws if the caller lacks the right to
+    /// the operation. Where a read may go on without some apps, hides them: in the batch, or behind
+    /// the encoder.
     func authorize(
-        _ operation: Operation, _ right: Policy.Right, for caller: Caller, in batch: inout Batch,
+        _ operation: Operation, for caller: @autoclosure () -> Caller, in batch: inout Batch,
         encoder: inout AnyEncoder
     ) throws(Rejection) {
+        let right = Policy(of: operation).right
+        guard isChecked(right) else { return }
+        let caller = caller()
         if caller.isViewer {
             return try authorizeViewer(caller, operation.apps(in: batch), right, &encoder)
         }

@@ -127,7 +127,7 @@ final class MessageGateway {
             if let caller {
                 var encoder = AnyEncoder(StatusEncoder())
                 try authorizer.authorize(
-                    query, Self.policy.right, for: caller, in: &batch, encoder: &encoder)
+                    query, for: caller, in: &batch, encoder: &encoder)
             }
             noteRead(read, of: message, &batch)
             let ticket = Ticket(loop: loop.index, message: pending.count)

@@ -193,11 +193,7 @@ final class StreamGateway {
         var (watched, encoder) = try wait.target.get()
         let query = wait.query(of: watched, hold: hold, consumer: client.consumer, in: &batch)
         let operation = Operation.query(query)
-        let right = Policy(of: operation).right
-        if authorizer.isChecked(right) {
-            try authorizer.authorize(
-                operation, right, for: caller(of: client), in: &batch, encoder: &encoder)
-        }
+        try authorizer.authorize(operation, for: caller(of: client), in: &batch, encoder: &encoder)
         // A client that follows the catalog subscribes to every app, whichever it calls.
         if wait.isOfCatalog { client.followsCatalog = true }
         if wait.isOfCatalog || !client.followsCatalog { noteRead(query, of: client, &batch) }
