@@ -23,7 +23,7 @@ APT_INSTALL := config/deps.sh
 SWIFT_SOURCES := Package.swift Sources Tests bench
 # The linters cover all scripts but those that release 1.0.0 had already.
 OLD_SCRIPTS := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
-    %/site/app.js %/site/parts.js
+    %/site/parts.js
 scripts = $(filter-out $(OLD_SCRIPTS), \
     $(shell find Sources Tests bench config -name '.build*' -prune -o -name '*.$(1)' -print))
 # The time one fuzz run may take, in seconds.
@@ -373,11 +373,12 @@ draft-release: package
 ci:
 	.ci/run
 
-# Install the package in a bare Debian, and start it. Needs root.
-package-check: profiled
+# Install the package in a bare Debian, and follow the production guide under systemd. Needs root.
+package-check: profiled .build-interop/installed
 	@command -v debootstrap >/dev/null && command -v lintian >/dev/null && \
-	    command -v ip >/dev/null || $(APT_INSTALL) debootstrap lintian iproute2
-	BUILD_FLAGS='$(PROFILED_FLAGS)' Tests/System/package.sh
+	    command -v systemd-nspawn >/dev/null || $(APT_INSTALL) debootstrap lintian systemd-container
+	INTEROP_TOOLS='$(abspath .build-interop)' BUILD_FLAGS='$(PROFILED_FLAGS)' \
+	    Tests/System/package.sh
 
 # Install into an empty folder, and look whether all of it is there and works.
 install-check:

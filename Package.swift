@@ -25,6 +25,8 @@ let program: [Target] = [
     .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     // Asks the name servers directly. Swift's module for glibc lacks resolv.h.
     .target(name: "CResolver"),
+    // Signal handlers, which cannot be written in Swift.
+    .target(name: "CCrash"),
     // HTTP/2, for gRPC.
     .systemLibrary(
         name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
@@ -60,7 +62,8 @@ let program: [Target] = [
         "Server",
         uses: [
             "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
-            "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "COpenSSL", "CTOML",
+            "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "CCrash", "COpenSSL",
+            "CTOML",
         ] + protocols.map { .byName(name: $0.name) }),
     module(
         "Commands",

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Builds the Debian package, and installs and starts it in a bare Debian. Does the same with the
-# tarball. Needs root, debootstrap and lintian.
+# tarball. Then follows the production guide on three machines with systemd. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-for tool in debootstrap lintian; do
+for tool in debootstrap lintian systemd-nspawn; do
     command -v $tool >/dev/null || { echo "$tool is missing: apt install $tool" >&2; exit 1; }
 done
 export DEBFULLNAME='The Discovery authors' DEBEMAIL=discovery@packages.debian.org
@@ -11,7 +11,8 @@ package=$(config/debian/package.sh | tail -1)
 lintian --fail-on error,warning --allow-root "$package"
 
 root=$(mktemp -d)
-trap 'umount -l "$root/proc" || true; rm -rf --one-file-system "$root"' EXIT
+chmod 0755 "$root"
+trap 'umount -lq "$root/proc" || true; rm -rf --one-file-system "$root"' EXIT
 suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 debootstrap --variant=minbase "$suite" "$root" ${MIRROR:+"$MIRROR"} >/dev/null
 mount -t proc proc "$root/proc"
@@ -43,9 +44,19 @@ tar -xf "$(awk '/tar.gz$/ { print ".build/" $2 }' .build/SHA256SUMS)" -C "$root/
 chroot "$root" /usr/local/bin/discovery check-config /usr/local/share/doc/discovery/discovery.toml |
     tail -1
 Tests/System/glibc.sh "$root/usr/local/bin/discovery"
+rm "$root/usr/local/bin/discovery"
 echo "tarball: runs with the package's libraries"
 
-chroot "$root" apt-get install -y --no-install-recommends systemd >/dev/null
+chroot "$root" apt-get install -y --no-install-recommends \
+    curl dbus openssh-server openssl sudo systemd >/dev/null
 unit=/lib/systemd/system/discovery.service
 chroot "$root" systemd-analyze verify "$unit"
 chroot "$root" systemd-analyze security --offline=true --threshold=25 "$unit" | tail -1
+
+# The machines begin without the package, but with its libraries, because they have no mirror.
+chroot "$root" dpkg --purge discovery >/dev/null
+chroot "$root" groupdel discovery-tls
+rm -rf "$root/var/lib/discovery" "$root/discovery.deb"
+umount "$root/proc"
+SYSTEMD_ROOT=$root PACKAGE=$PWD/$package DISCOVERY_PROGRAM=/usr/bin/discovery \
+    Tests/System/Interop/run.sh under_systemd.py

@@ -11,7 +11,9 @@ files=$PWD/config/debian
 
 # As an argument, the flags win over those that an outer make was given.
 make install DESTDIR="$root" PREFIX=/usr ${BUILD_FLAGS:+"BUILD_FLAGS=$BUILD_FLAGS"}
-strip --strip-unneeded "$root/usr/bin/discovery"
+# The symbols stay, so that addr2line can name the functions of a backtrace.
+strip --strip-debug "$root/usr/bin/discovery"
+install -D -m 0644 "$files/lintian-overrides" "$root/usr/share/lintian/overrides/discovery"
 version=$("$root/usr/bin/discovery" --version | cut -d' ' -f2)
 maintainer="${DEBFULLNAME:-The Discovery authors} <${DEBEMAIL:-root@localhost}>"
 gzip -9n "$root/usr/share/man/man1/discovery.1"
@@ -36,6 +38,7 @@ rm -r "$root/debian"
 architecture=$(dpkg --print-architecture)
 sed -e "s/@version@/$version/" -e "s/@maintainer@/$maintainer/" \
     -e "s/@architecture@/$architecture/" -e "s/@depends@/$depends/" \
+    -e "s/@size@/$(du -sk --apparent-size --exclude DEBIAN "$root" | cut -f1)/" \
     "$files/control" >"$root/DEBIAN/control"
 
 package=.build/discovery_${version}_$architecture.deb
@@ -44,6 +47,6 @@ dpkg-deb --root-owner-group --build "$root" "$package"
 # The package's /usr, for any prefix.
 tarball=.build/discovery_${version}_linux_$architecture.tar.gz
 tar --sort=name --owner=0 --group=0 --numeric-owner --transform "s/^usr/discovery-$version/" \
-    -C "$root" -czf "$tarball" usr
+    --exclude lintian -C "$root" -czf "$tarball" usr
 (cd .build && sha256sum "${package##*/}" "${tarball##*/}" >SHA256SUMS)
 printf '%s\n' .build/SHA256SUMS "$tarball" "$package"

@@ -31,7 +31,13 @@ package enum Server {
     /// The settings in effect as lines of TOML, followed by comments about unwise, deprecated and
     /// ignored ones.
     package static func check(file: String) throws(ConfigurationProblems) -> [String] {
-        let loaded = try load(file, ConfigurationFlags(), Protocols.builtIn)
+        let (environment, omission) = ServiceEnvironment.environment(forChecking: file)
+        let loaded: Configuration.Loaded
+        do {
+            loaded = try load(file, ConfigurationFlags(), Protocols.builtIn, environment)
+        } catch {
+            throw ConfigurationProblems(all: error.all + (omission.map { [.refused($0)] } ?? []))
+        }
         // Also while rights are off: an operator checks the file before turning them on.
         let rights = loaded.configuration.auth.file
         if !rights.isEmpty { _ = try Principals(try ConfigurationFile(path: rights)) }
@@ -71,13 +77,14 @@ package enum Server {
     }
 
     private static func load(
-        _ file: String?, _ flags: ConfigurationFlags, _ protocols: [any RegistryProtocol.Type]
+        _ file: String?, _ flags: ConfigurationFlags, _ protocols: [any RegistryProtocol.Type],
+        _ environment: ConfigurationEnvironment = .current()
     ) throws(ConfigurationProblems) -> Configuration.Loaded {
         try Configuration.load(
             file: file.map { path throws(ConfigurationProblems) in
                 try ConfigurationFile(path: path)
             },
-            flags: flags, environment: .current(), machine: .current(), protocols: protocols)
+            flags: flags, environment: environment, machine: .current(), protocols: protocols)
     }
 
     /// Logs what an operator should know before the first request. Raises the limit of open files.

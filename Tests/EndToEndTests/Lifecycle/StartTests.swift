@@ -38,6 +38,14 @@ extension SideBySideTests {
             #expect(child.waitForEnd(within: 10) == .exited(0))
         }
 
+        @Test func `the watchdog's signal ends the node, with a backtrace of each thread`() throws {
+            // A program with Swift's shared libraries has their handler, unless that is turned off.
+            let node = try NodeProcess(launcher: ["/usr/bin/env", "SWIFT_BACKTRACE=enable=no"])
+            node.child.send(SIGABRT)
+            #expect(node.child.waitForEnd(within: 10) == .killed(signal: SIGABRT))
+            #expect(eventually { node.child.errors.text.contains(/thread loop-0:\n.*\[0x/) })
+        }
+
         @Test func `systemd is asked for the time of a bootstrap, and gets signs as it wants`()
             throws
         {

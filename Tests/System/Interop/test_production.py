@@ -1,24 +1,18 @@
 """docs/guides/production.md, followed on three machines that are network namespaces.
 
-A comment `<!-- on: MACHINE -->` or `<!-- on: all -->` marks each block that the reader uses. A
-`text` block right after it is the output, which is compared by the rules of guide.py.
+under_systemd.py does the same with the real package.
 """
 import os
 import re
 import subprocess
 
-from guide import Step
+from production import ADDRESSES, follow, renew_certificate
 from support import DISCOVERY, ROOT, Host, eventually
 
-PAGE = (ROOT / "docs/guides/production.md").read_text()
-ADDRESSES = dict(re.findall(r"^\| (discovery-\d) \| ([\d.]+) \|$", PAGE, re.M))
-BLOCKS = re.compile(
-    r"<!-- on: (\S+) -->\s*^```(\w+)\n(.*?)^```\s*(?:^```text\n(.*?)^```)?", re.S | re.M)
-# The first minute of a new cluster, shortened.
-SHORT_PROTECTION = "[registry]\nstartup_protection_seconds = 2\n"
 # A machine's files are in a folder named after its address, so `ssh` only has to change the folder.
 PRELUDE = """
 sudo() { "$@"; }
+chgrp() { :; }
 ssh() { local words=("${@:2}"); "${words[@]/$OWN_ADDRESS/$1}"; }
 """
 
@@ -42,10 +36,7 @@ class Machine:
         return re.sub(r"/(etc|var/lib)/discovery", lambda path: f"{self.root}{path[0]}", text)
 
     def configure(self, text):
-        own = {"host": self.name, "advertise": f"{self.address}:7171"}
-        text = re.sub(
-            r"(?m)^(\w+) = .*# per machine$", lambda line: f'{line[1]} = "{own[line[1]]}"', text)
-        (self.settings / "discovery.toml").write_text(self.moved(text) + SHORT_PROTECTION)
+        (self.settings / "discovery.toml").write_text(self.moved(text))
 
     def restart(self):
         """As systemd does, by the package's unit."""
@@ -71,33 +62,11 @@ class Machine:
             timeout=40)
         return result.returncode, result.stdout
 
-    def follow(self, step):
-        """Returns the output. Commands that wait for the cluster are repeated."""
-        if step.command.startswith(("discovery status", "discovery fetch")):
-            eventually(lambda: step.accepts(*self.type(step.command)), seconds=40)
-        status, printed = self.type(step.command)
-        assert step.accepts(status, printed), f"{step.command}prints:\n{printed}"
-        return printed
-
 
 def test_the_guide_leads_to_three_locked_down_nodes(programs, tmp_path):
     machines = [Machine(programs, tmp_path, name) for name in ADDRESSES]
-    shop_token, compared = "", 0
-    for place, language, text, shown in BLOCKS.findall(PAGE):
-        for machine in (each for each in machines if place in ("all", each.name)):
-            if language == "toml":
-                assert (ROOT / "config/production.toml").read_text().endswith(text)
-                machine.configure(text)
-            elif text == "sudo systemctl restart discovery\n":
-                machine.restart()
-            else:
-                printed = machine.follow(Step(text.replace("SHOP_TOKEN", shop_token), shown))
-                if "token new shop-team" in text:
-                    shop_token = printed.split()[-1]
-        compared += bool(shown)
-    assert len(machines) == 3
-    assert compared == PAGE.count("```text")
-
+    tokens = follow(machines)
+    renew_certificate(machines)
     for machine in machines:
         assert (machine.settings / "environment").stat().st_mode & 0o777 == 0o600
         assert (machine.root / "var/lib/discovery/registry.db").exists()
@@ -106,3 +75,9 @@ def test_the_guide_leads_to_three_locked_down_nodes(programs, tmp_path):
         assert "401" in machine.type("curl -skI https://127.0.0.1:7172/backup")[1]
     # A team's token does not make its holder a node.
     assert "-403" in machines[0].type("discovery cancel infra.discovery discovery-2")[1]
+    # The tokens for looking have cut no reader off, and allow no write.
+    assert machines[0].type("DISCOVERY_TOKEN= discovery fetch infra.discovery")[0] == 0
+    assert "-403" not in machines[0].type("DISCOVERY_TOKEN= discovery fetch shop.cart")[1]
+    for name in ["developers", "prometheus"]:
+        command = f"DISCOVERY_TOKEN={tokens[name]} discovery register a h --addr http://10.1.1.1:80"
+        assert "-403" in machines[0].type(command)[1]

@@ -1,3 +1,4 @@
+internal import CCrash
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
@@ -40,6 +41,7 @@ struct Daemon {
     /// Runs until SIGTERM or SIGINT. Throws if the node cannot start, and `WritesNotStored` if it
     /// ends before its store has everything. Main thread only.
     func run() throws {
+        discovery_trace_crashes()
         let signals = blockSignals()
         let terminal = InputTerminal()
         LoopLog.redirect(to: logger)
@@ -277,8 +279,10 @@ struct Daemon {
             unsafe sigwait(&signals, &signal)
             switch signal {
             case SIGHUP where terminal.hasHungUp: return "SIGHUP"
-            // The log says what has changed, or what is wrong.
-            case SIGHUP: do { _ = try reloader.reload() } catch {}
+            case SIGHUP:
+                // The log says what has changed, or what is wrong.
+                do { _ = try reloader.reload() } catch {}
+                manager.tellReloaded(hasFailed: reloader.hasFailed)
             case SIGINT: return "SIGINT"
             default: return "SIGTERM"
             }

@@ -6,6 +6,8 @@ internal import Glibc
 /// Callable from any thread.
 struct ServiceManager: Sendable {
     private let socketPath: [UInt8]
+    /// The unit's `RuntimeDirectory`.
+    private let runtimeFolder: String?
     /// How often systemd is to get a sign of life; nil if it has no watchdog (`WatchdogSec`).
     let watchdogMilliseconds: Int?
 
@@ -14,6 +16,7 @@ struct ServiceManager: Sendable {
             unsafe getenv(name).map { unsafe String(cString: $0) }
         }
         socketPath = Array((variable("NOTIFY_SOCKET") ?? "").utf8)
+        runtimeFolder = variable("RUNTIME_DIRECTORY")
         // Two of three signs may be late.
         watchdogMilliseconds = variable("WATCHDOG_USEC").flatMap { Int($0) }.map {
             min(1_000, max(10, $0 / 3_000))
@@ -27,6 +30,13 @@ struct ServiceManager: Sendable {
     func tellReady() { send("READY=1\nSTATUS=serving") }
 
     func tellStopping() { send("STOPPING=1\nSTATUS=stopping") }
+
+    /// A signal has no result, so the unit's `ExecReload` waits for this link. A link appears
+    /// together with its text.
+    func tellReloaded(hasFailed: Bool) {
+        guard let runtimeFolder else { return }
+        _ = unsafe symlink(hasFailed ? "failed" : "ok", "\(runtimeFolder)/reload")
+    }
 
     /// Call this only after all loops and the node's queue have done something.
     func tellAlive() { send("WATCHDOG=1") }
