@@ -20,10 +20,7 @@ extension Bench {
         }
         defer { consul.server.crash() }
         try Rival.waitForLeader(at: consul.server)
-        var generator = try Generator(consul.server, connections: 32, Numbers(count: count))
-        generator.expectedCode = nil
-        _ = try generator.closedLoop(
-            Self.registration(perService: perService), until: .requests(count))
+        try fill(consul.server, perService: perService)
 
         let store = try TemporaryFolder()
         let node = try launcher.node(
@@ -51,6 +48,14 @@ extension Bench {
             what: what, reach: "<= 15 s", measured: "\(duration(time)), \(megabytes) MB",
             verdict: time <= 15e9 ? .reached : .missed)
         return [first] + changes + [rest]
+    }
+
+    /// The generator's connections end with this function, so they do not count as the mirror's.
+    private func fill(_ consul: Server, perService: Int) throws {
+        var generator = try Generator(consul, connections: 32, Numbers(count: Self.mirroredCount))
+        generator.expectedCode = nil
+        _ = try generator.closedLoop(
+            Self.registration(perService: perService), until: .requests(Self.mirroredCount))
     }
 
     private static func registration(
