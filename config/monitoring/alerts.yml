@@ -208,6 +208,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.source }}: the importer is cut off or gone, so its lists are stale"
+      - alert: DiscoveryMirrorIncomplete
+        expr: discovery_import_instances_kept + discovery_import_instances_refused > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.source }}: {{ $value }} copies may be wrong; see the mirror's log"
       - alert: DiscoveryImportIncomplete
         # In a partition the gauges are those of each side in turn.
         expr: >-

@@ -350,7 +350,8 @@ extension SideBySideTests {
             let named = pages.flatMap { $0.text.matches(of: /discovery_import_\w+/) }.map {
                 String($0.0)
             }
-            #expect(Set(named) == Set(metrics.types.keys))
+            let ofMirror = named.filter { $0.hasPrefix("discovery_import_instances") }
+            #expect(Set(named).subtracting(ofMirror) == Set(metrics.types.keys))
         }
 
         @Test(arguments: [

@@ -35,6 +35,13 @@ def test_spared_or_refused_pods_make_an_import_incomplete(tmp_path, spared, refu
         'discovery_import_pods_refused{source="a"}': f"{refused}+0x20"}, spared + refused > 0)
 
 
+@pytest.mark.parametrize("kept", [0, 3])
+def test_kept_copies_make_a_mirror_incomplete(tmp_path, kept):
+    judge(tmp_path, "DiscoveryMirrorIncomplete", {
+        'discovery_import_instances_kept{source="a"}': f"{kept}+0x20",
+        'discovery_import_instances_refused{source="a"}': "0+0x20"}, kept > 0)
+
+
 def test_pods_that_are_spared_on_one_side_of_a_partition_raise_the_alert(tmp_path):
     judge(tmp_path, "DiscoveryImportIncomplete", {
         'discovery_import_pods_spared{source="a"}': " ".join(["3 0"] * 10),

@@ -1,6 +1,8 @@
 """`discovery mirror consul` between a real Consul and a node."""
+import http.server
 import json
 import socket
+import threading
 import urllib.request
 
 import pytest
@@ -257,6 +259,7 @@ def test_a_denied_read_removes_nothing(programs, source, node, tmp_path, rules):
         source.put(f"acl/policy/{policy['ID']}", {"Name": "mirror", "Rules": rules})
         source.add("web", Tags=["unseen"])
         mirror.says("web cannot be read")
+        eventually(lambda: mirror.gauge("instances_kept") >= 1)
         mirror.process.kill()
         # The next mirror waits as long for this instance as it would for the denied instance.
         source.put("catalog/register", {"Node": "m2", "Address": "10.1.0.2", "Service": {
@@ -264,6 +267,46 @@ def test_a_denied_read_removes_nothing(programs, source, node, tmp_path, rules):
         source.remove("other", 2)
         Mirror(programs, "consul", source.url, node, *flags)
         eventually(lambda: listed(node, "other") == ["next@m2~mirror.sh001"], 30)
+
+
+def test_a_dry_run_cannot_tell_if_consul_has_cut_its_catalog(programs, source, node):
+    """Consul says so since release 1.11, so a proxy adds the header."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            if not self.path.startswith("/v1/"):
+                return self.send_error(404)
+            reply = HTTP.open(urllib.request.Request(source.url + self.path, headers=self.headers))
+            self.send_response(200)
+            self.send_header("X-Consul-Index", reply.headers["X-Consul-Index"] or "1")
+            if self.path.startswith("/v1/catalog/services"):
+                self.send_header("X-Consul-Results-Filtered-By-ACLs", "true")
+            self.end_headers()
+            self.wfile.write(reply.read())
+
+    source.add("web")
+    Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
+    eventually(lambda: listed(node, "web"))
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as proxy:
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        url = f"http://127.0.0.1:{proxy.server_port}"
+        codes = [run("consul", url, node, "--dry-run", *more, env=AS_ADMIN).returncode
+                 for more in ([], ["--service", "w*"], ["--service", "web"])]
+        proxy.shutdown()
+    assert codes == [3, 3, 0]
+
+
+def test_an_instance_that_poses_as_a_copy_fails_no_machine(node):
+    assert status_of("PUT", f"http://{node}/v1/agent/service/register", {
+        "Name": "web", "Address": "10.1.0.1", "Port": 80}) == 200
+    reply = json.loads(get(f"http://{node}/discovery/fetch?appid=web&env=dev&status=3"))
+    (own,) = reply["data"]["instances"]["sh001"]
+    check = {"id": "forged", "name": "x", "status": "critical", "notes": "", "output": "",
+             "isOfMachine": True}
+    register(node, "other", "a~mirror.x", own["addrs"][0], "dev", "sh001",
+             own["metadata"] | {"discovery.consul.fixed": json.dumps([check])})
+    assert "forged" in get(f"http://{node}/v1/health/service/other")
+    machine = json.loads(get(f"http://{node}/v1/health/service/web"))[0]["Node"]["Node"]
+    assert "forged" not in get(f"http://{node}/v1/health/node/{machine}")
 
 
 def test_services_are_selected_and_a_bad_record_is_named_once(programs, source, node):

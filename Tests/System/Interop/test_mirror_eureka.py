@@ -7,12 +7,13 @@ import json
 import ssl
 import subprocess
 import threading
+import time
 
 import pytest
 
 from mirrors import Mirror, Reader, listed, run, start_target
 from replies import send
-from support import eventually, get, status_of
+from support import eventually, free_port, get, post, register, status_of
 from test_recordings import FOLDER
 
 AS_JSON = {"Accept": "application/json"}
@@ -39,7 +40,7 @@ class Eureka(http.server.ThreadingHTTPServer):
         if context:
             self.socket = context.wrap_socket(self.socket, server_side=True)
         self.url = f"http{'s' if context else ''}://127.0.0.1:{self.server_port}/eureka"
-        self.login, self.requests = None, []
+        self.login, self.requests, self.delay = None, [], 0
         self.play(case)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -61,6 +62,7 @@ class Eureka(http.server.ThreadingHTTPServer):
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.requests.append(self.headers)
+        time.sleep(self.server.delay)
         status, body = self.server.responses.get(self.path, (404, ""))
         if self.server.login not in (None, self.headers["Authorization"]):
             status, body = RECORDED["basic auth: wrong", "/eureka/apps"]
@@ -165,6 +167,52 @@ def test_a_provider_registers_although_its_copy_is_listed(programs, node):
         assert status_of("DELETE", url) == 200
     assert status_of("GET", url) == status_of("PUT", url) == 404
     assert listed(node, "shop") == ["shop-1~mirror.eureka"]
+
+
+def test_a_kratos_provider_that_moves_is_listed_once(programs, node):
+    eureka = Eureka("empty")
+    own = shop(metadata={"agent": "go-eureka-client"})
+    eureka.show(own)
+    Mirror(programs, "eureka", eureka.url, node)
+    eventually(lambda: list(at(node)) == ["shop-1-copy"])
+    body, headers = json.dumps({"instance": own}), {"Content-Type": "application/json"}
+    assert send(node, "POST", "/eureka/apps/SHOP", body, headers).status == 204
+    assert list(at(node)) == ["shop-1"]
+
+
+def test_a_list_that_lags_behind_its_delta_is_read_again(programs, node):
+    """One instance has replaced another, so the hash is the same."""
+    eureka = Eureka("one instance")
+    Mirror(programs, "eureka", eureka.url, node)
+    eventually(lambda: list(at(node)) == ["shop-1"])
+    eureka.await_reads(2)
+    status, body = eureka.responses["/eureka/apps"]
+    eureka.responses["/eureka/apps"] = (status, body.replace("shop-1", "shop-2"))
+    eventually(lambda: "shop-2" in at(node), 60)
+
+
+def test_a_zone_that_joins_later_gets_its_copies(programs, node):
+    eureka = Eureka("empty")
+    eureka.show(shop(metadata={"zone": "b"}))
+    Mirror(programs, "eureka", eureka.url, node)
+    eventually(lambda: listed(node, "shop"))
+    register(node, "infra.discovery", "peer", f"http://127.0.0.1:{free_port()}", "dev", "b")
+    # A difference at the node begins the mirror's next round.
+    post(node, "cancel", env="dev", zone="sh001", appid="shop", hostname="shop-1~mirror.eureka")
+    url = f"http://{node}/discovery/fetch?appid=shop&env=dev&status=3"
+    eventually(lambda: '"zone":"b"' in get(url) and '"zone":"sh001"' not in get(url), 30)
+
+
+def test_a_full_node_gets_room_when_a_missing_copy_has_had_its_time(programs, tmp_path):
+    """Each refusal ends the mirror's round, which must not stop the count."""
+    node = start_target(programs, tmp_path, "registry.instances_max = 4\n")
+    eureka = Eureka("empty")
+    eureka.show(*[shop(instanceId=f"old-{number}") for number in range(6)])
+    mirror = Mirror(programs, "eureka", eureka.url, node, "--keep-missing", "3s")
+    eventually(lambda: listed(node, "shop") and mirror.gauge("instances_refused"))
+    eureka.delay = 0.4
+    eureka.show(*[shop(instanceId=f"new-{number}") for number in range(6)])
+    eventually(lambda: any(name.startswith("new") for name in listed(node, "shop")), 60)
 
 
 def test_a_record_that_cannot_be_mirrored_is_named_once_and_stops_no_other(programs, node):

@@ -79,7 +79,7 @@ extension Instance {
     func isCopy(of own: Instance) -> Bool {
         let names = [key.originalHostname, own.key.originalHostname]
         let ids = names.map { $0[..<($0.lastIndex(of: UInt8(ascii: "@")) ?? $0.endIndex)] }
-        if ids[0] == ids[1] { return true }
+        if ids[0] == ids[1] || ids[0] == ids[1] + MirroredCopy.idSuffix.utf8 { return true }
         let isOfOneProtocol = [ExternalIDs.hostsKey, Self.eurekaKey].contains {
             content.value(for: $0) != nil && own.content.value(for: $0) != nil
         }

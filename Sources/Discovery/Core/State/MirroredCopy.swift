@@ -3,6 +3,8 @@
 /// whichever node takes it, nor the copy of another source.
 package enum MirroredCopy {
     fileprivate static let marker = Array("~mirror.".utf8)
+    /// Follows the ID of a copy whose provider would not register an ID that is listed.
+    package static let idSuffix = "-copy"
 
     /// `source` has no tilde.
     package static func suffix(for source: String) -> String {

@@ -73,8 +73,8 @@ struct MachineTable {
 extension MachineTable.Part {
     init(_ entry: ConsulEntry) {
         self.init(node: entry.node, zone: entry.zone, isInUse: true, hasAgent: entry.hasAgent)
-        // ACLs may hide the records themselves.
-        if !entry.isAway { checks = entry.machineChecks }
+        // ACLs may hide the records themselves. A copy's checks come from whoever writes its app.
+        if !entry.isAway, !entry.isCopy { checks = entry.machineChecks }
         // Any team can name a node in the catalog, with any address.
         guard entry.hasAgent else { return }
         var service = entry.service

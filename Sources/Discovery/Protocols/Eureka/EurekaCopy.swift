@@ -23,7 +23,8 @@ package enum EurekaCopy {
         let parts = try listed.parts(caller: nil)
         let id = String(decoding: listed.id, as: UTF8.self)
         var record = ForeignRecord(
-            app: app, hostname: metadata["agent"].text == kratosAgent ? "\(id)-copy" : id,
+            app: app,
+            hostname: metadata["agent"].text == kratosAgent ? id + MirroredCopy.idSuffix : id,
             status: listed.status.native, version: parts.version, addresses: parts.addrs,
             metadata: parts.metadata)
         record.zone = listed.zone

@@ -61,12 +61,14 @@ struct Importer<Source: InstanceSource> {
             // The list's cancels are due before `earliestEnd`, so a turn that begins later has sent
             // them. Only such a turn may end the round, however long the writes take.
             let turn = now
-            if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
-            if end <= turn { return }
-            if nextCheck <= turn {
+            if turn - counted >= Self.checkInterval / 2 {
                 // A source that has hung for a while has not been responding.
                 let time = min(turn - exchange(&counted, with: turn), 2 * Self.checkInterval)
                 reconciler.countDown(by: time, at: turn) { [source] in source.covers($0) }
+            }
+            if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
+            if end <= turn { return }
+            if nextCheck <= turn {
                 if let lagging = lag.takeLagging() { serve(lagging) }
                 // A node that begins to give lists ends the round too, so that they are compared.
                 let expected = reconciler.knowsRegistry ? reconciler.digest : nil
@@ -74,7 +76,7 @@ struct Importer<Source: InstanceSource> {
                 nextCheck = now + Self.checkInterval
                 noteProgress()
             }
-            let wait = min(nextCheck, reconciler.nextDue ?? .max) - now
+            let wait = min(min(nextCheck, reconciler.nextDue ?? .max) - now, Self.checkInterval)
             do {
                 switch try source.follow(
                     within: wait, { reconciler.apply($0, at: Clocks.now.monotonic) })

@@ -57,12 +57,21 @@ struct ConsulAPI: Sendable {
         service.map { $0.isASCII ? $0.lowercased() : String($0) }.joined()
     }
 
-    /// Folded. The servers themselves are left out.
-    func serviceNames() throws(CommandFailure) -> Set<String> {
-        guard let all = try server.tree(of: try get("catalog/services")).membersIfAny else {
+    /// The names are folded, and the servers themselves are left out. `isCut`: Consul says that the
+    /// token may not see some services.
+    func catalog() throws(CommandFailure) -> (names: Set<String>, isCut: Bool) {
+        let response = try get("catalog/services")
+        guard let all = try server.tree(of: response).membersIfAny else {
             throw server.failure("the response is no list of services; check the URL")
         }
-        return Set(all.map { Self.folded($0.name) }).subtracting(["consul"])
+        return (
+            Set(all.map { Self.folded($0.name) }).subtracting(["consul"]), Self.isFiltered(response)
+        )
+    }
+
+    /// Consul filters silently before 1.11, and for the anonymous token.
+    private static func isFiltered(_ response: SourceServer.Response) -> Bool {
+        response.reply.header("X-Consul-Results-Filtered-By-ACLs") == "true"
     }
 
     /// Nil if the service is still as `last` has it. New rights change no index.
@@ -86,10 +95,9 @@ struct ConsulAPI: Sendable {
             throw server.failure("the response is no list of instances; check the URL")
         }
         for entry in entries { add(entry, to: &listing, rules) }
-        // Consul filters silently before 1.11, and for the anonymous token. An agent does not.
-        let isFiltered = response.reply.header("X-Consul-Results-Filtered-By-ACLs") == "true"
+        // An agent's own route never filters silently.
         let isDenied = entries.isEmpty ? try isDenied(name) : false
-        if isFiltered || isDenied { listing.obstacle = Self.denial }
+        if Self.isFiltered(response) || isDenied { listing.obstacle = Self.denial }
         return listing
     }
 

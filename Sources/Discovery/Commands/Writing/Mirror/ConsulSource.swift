@@ -24,7 +24,7 @@ struct ConsulSource: MirrorSource {
     private let api: ConsulAPI
     /// Nil for a single list.
     private let watch: ConsulWatch?
-    /// By the folded name. A service with an obstacle has all that was last seen of it.
+    /// By the folded name.
     private var services: [String: Listing] = [:]
     private var problems: [String] = []
     private var urgent: Set<String> = []
@@ -32,6 +32,8 @@ struct ConsulSource: MirrorSource {
     private var sweep: [String] = []
     private var sweepTimes = (start: Instant.longAgo, end: Instant.longAgo)
     private var needsSweep = false
+    /// Whether the catalog may lack selected services, because the token may not see them.
+    private var isCatalogCut = false
     private(set) var isEmpty = true
 
     private var now: Instant { Clocks.now.monotonic }
@@ -44,7 +46,9 @@ struct ConsulSource: MirrorSource {
         !isEmpty && rules.selects(app) && services[ConsulAPI.folded(app)]?.obstacle == nil
     }
 
-    var unreadableCount: Int { services.values.count { $0.obstacle != nil } }
+    var unreadableCount: Int {
+        max(isCatalogCut ? 1 : 0, services.values.count { $0.obstacle != nil })
+    }
 
     mutating func takeProblems() -> [String] { exchange(&problems, with: []) }
 
@@ -102,7 +106,9 @@ struct ConsulSource: MirrorSource {
     /// Services that have come or gone are read first.
     private mutating func beginSweep(with others: [String] = []) throws(CommandFailure) {
         (needsSweep, sweepTimes) = (false, (now, now))
-        let listed = try api.serviceNames()
+        let (listed, isCut) = try api.catalog()
+        isCatalogCut = isCut && !rules.namesEachService
+        if isCatalogCut { problems.append("the token may not see all services") }
         isEmpty = listed.isEmpty
         problems += rules.problems(among: listed)
         let all = listed.union(services.keys).union(others).filter(rules.selects)
@@ -119,7 +125,7 @@ struct ConsulSource: MirrorSource {
         var read = try read(Array(names))
         // The catalog shows a service even to a token that may read none of its machines.
         let emptied = read.filter { $1.isEmpty && $1.obstacle == nil }.keys
-        for name in emptied.isEmpty ? [] : try api.serviceNames().intersection(emptied) {
+        for name in emptied.isEmpty ? [] : try api.catalog().names.intersection(emptied) {
             read[name]?.obstacle = ConsulAPI.denial
         }
         if let failure = takeNews(within: .zero)?.failure { throw failure }
@@ -137,7 +143,7 @@ struct ConsulSource: MirrorSource {
         problems += exchange(&new.problems, with: [])
         if let obstacle = new.obstacle {
             problems.append("\(name) cannot be read, so its copies stay: \(obstacle)")
-            new.copies += exchange(&absent, with: [])
+            absent = []
             new.index = max(new.index, services[name]?.index ?? 0)
         }
         services[name] = new.isEmpty && new.obstacle == nil ? nil : new

@@ -15,6 +15,8 @@ struct CopyRules: Sendable {
     /// The zone of all other records.
     var zone = ""
 
+    var namesEachService: Bool { !selection.isEmpty && !selection.contains { $0.last == "*" } }
+
     func selects(_ service: String) -> Bool {
         selection.isEmpty || selection.contains { Self.matches(service, $0) }
     }

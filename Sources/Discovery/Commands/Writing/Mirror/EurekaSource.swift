@@ -20,26 +20,41 @@ struct EurekaSource: MirrorSource {
     private static let deltaInterval = TimeSpan.second
     /// For a server whose deltas are turned off.
     private static let listInterval = 5 * TimeSpan.second
+    /// The cached list may be so much older than the delta, even with an equal hash.
+    private static let cacheTime = 31 * TimeSpan.second
 
     let unreadableCount = 0
     private(set) var isEmpty = true
-    private let rules: CopyRules
+    private var rules: CopyRules
     private let server: SourceServer
+    private let zones: () throws(CommandFailure) -> Set<String>
     private var problems: [String] = []
     private var delta: Delta?
     /// Nil after a failure.
     private var listed: (hash: String, keys: Set<ImportKey>)?
     private var nextRead = Instant.longAgo
+    /// When the list has all changes of the delta for certain; `.max` once it was read after that.
+    private var listDue = Instant.max
 
     private var now: Instant { Clocks.now.monotonic }
 
-    init(_ server: SourceServer, _ rules: CopyRules) { (self.server, self.rules) = (server, rules) }
+    /// `zones`: those of the cluster at present.
+    init(
+        _ server: SourceServer, _ rules: CopyRules,
+        zones: @escaping () throws(CommandFailure) -> Set<String>
+    ) {
+        self.server = server
+        self.rules = rules
+        self.zones = zones
+    }
 
     func covers(_ app: String) -> Bool { !isEmpty && rules.selects(app) }
 
     mutating func takeProblems() -> [String] { exchange(&problems, with: []) }
 
     mutating func list(heldApps: Set<String>, _ take: (Part) -> Void) throws(CommandFailure) {
+        // A zone is never forgotten, so that its outage moves no copy.
+        rules.namedZones.formUnion(try zones())
         if let part = try read(needsList: true) { take(part) }
     }
 
@@ -60,7 +75,13 @@ struct EurekaSource: MirrorSource {
             nextRead = now + max(delta == nil ? Self.listInterval : Self.deltaInterval, now - began)
         }
         try readDelta()
-        if !needsList, let delta, delta.body == last, delta.hash == before?.hash {
+        let isListDue = listDue <= began
+        if delta?.body != last {
+            listDue = now + Self.cacheTime
+        } else if isListDue {
+            listDue = .max
+        }
+        if !needsList, !isListDue, let delta, delta.body == last, delta.hash == before?.hash {
             listed = before
             return nil
         }

@@ -78,7 +78,7 @@ struct Mirror {
         if try registry.askIfServed(.unchecked, nodesApp.fields) == nil {
             throw .broken("a mirror needs nodes of release 1.5 or later")
         }
-        let zones = Set(try ClusterNode.all(at: registry)?.map(\.zone) ?? [])
+        let zones = try zones()
         if zones.isEmpty { throw .unreachable("the node lists no nodes yet") }
         let named = zones.sorted().first { $0.lowercased() == sourceZone }
         let only = zones.count == 1 ? zones.first : nil
@@ -90,6 +90,11 @@ struct Mirror {
             CommandOutput.note("warning: the zone \(zone) has no node; the cluster has \(choice)")
         }
         (rules.namedZones, rules.zone) = (zones, zone)
+    }
+
+    /// The zones that have a registered node.
+    func zones() throws(CommandFailure) -> Set<String> {
+        Set(try ClusterNode.all(at: registry)?.map(\.zone) ?? [])
     }
 
     private func copies(in target: ImportedInstances) throws(CommandFailure) -> [ImportKey:
@@ -139,7 +144,8 @@ struct Mirror {
         try CommandOutput.show(lines)
         if source.isEmpty { throw .unreachable("nothing could be compared") }
         if source.unreadableCount > 0 {
-            throw .unreachable("\(many(source.unreadableCount, "service")) could not be compared")
+            let services = many(source.unreadableCount, "service")
+            throw .unreachable("at least \(services) could not be compared")
         }
         guard lines.isEmpty, problems.isEmpty else {
             throw .nothing(

@@ -103,6 +103,8 @@ struct EurekaMirrorCommand: ClientCommand {
         var server = try access.server("Eureka", at: url, variables: nil)
         server.asksForGzip = true
         let mirror = try Mirror(options, reading: &server)
-        try mirror.run(as: options.name ?? "eureka", inZone: nil) { EurekaSource(server, $0) }
+        try mirror.run(as: options.name ?? "eureka", inZone: nil) {
+            EurekaSource(server, $0, zones: mirror.zones)
+        }
     }
 }
