@@ -94,6 +94,19 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(stays.receiveReply()?.body == "news")
     }
 
+    @Test func `a wake-up before the greeting does not end the connection`() throws {
+        var pair: [Int32] = [-1, -1]
+        let kind = Int32(SOCK_STREAM.rawValue) | O_NONBLOCK | O_CLOEXEC
+        try #require(unsafe socketpair(AF_UNIX, kind, 0, &pair) == 0)
+        defer { for descriptor in pair { close(descriptor) } }
+        let session = try #require(TLSSession(try Self.makeCertificate(), on: pair[0]))
+        var buffer = [UInt8](repeating: 0, count: TLSSession.recordBytesMax)
+        let received = unsafe buffer.withUnsafeMutableBufferPointer {
+            unsafe session.read(into: $0)
+        }
+        #expect("\(received)" == "nothing")
+    }
+
     @Test func `who does not shake hands is closed after the time for a head`() throws {
         var limits = HTTPLimits()
         limits.headSecondsMax = 1

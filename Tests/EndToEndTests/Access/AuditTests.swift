@@ -77,7 +77,8 @@ extension SideBySideTests {
             #expect(guarded.audits("reload", "failed"))
             _ = try node.reload(guarded.settings.replacing("the-nodes", with: "tomorrow"))
             #expect(guarded.audits("reload", "in effect now: cluster.token"))
-            try guarded.folder.write("auth.toml", "")
+            try guarded.folder.write(
+                "auth.toml", GuardedNode.table("pay", token: "the-token-of-pay"))
             #expect(guarded.audits("read again", "auth.toml"))
             for line in guarded.audit.split(separator: "\n") {
                 #expect(try !JSON(Array(line.utf8))["message"].string.isEmpty)

@@ -302,8 +302,8 @@ def test_an_instance_that_poses_as_a_copy_fails_no_machine(node):
     (own,) = reply["data"]["instances"]["sh001"]
     check = {"id": "forged", "name": "x", "status": "critical", "notes": "", "output": "",
              "isOfMachine": True}
-    register(node, "other", "a~mirror.x", own["addrs"][0], "dev", "sh001",
-             own["metadata"] | {"discovery.consul.fixed": json.dumps([check])})
+    forged = {"discovery.consul.fixed": json.dumps([check]), "discovery.hosts": "10.1.0.1"}
+    register(node, "other", "a~mirror.x", own["addrs"][0], "dev", "sh001", own["metadata"] | forged)
     assert "forged" in get(f"http://{node}/v1/health/service/other")
     machine = json.loads(get(f"http://{node}/v1/health/service/web"))[0]["Node"]["Node"]
     assert "forged" not in get(f"http://{node}/v1/health/node/{machine}")

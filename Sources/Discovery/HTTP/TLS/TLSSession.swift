@@ -90,6 +90,8 @@ internal import Glibc
         var start = [UInt8](repeating: 0, count: 9)
         let descriptor = unsafe SSL_get_fd(session)
         let count = unsafe recv(descriptor, &start, start.count, Int32(MSG_PEEK))
+        // epoll may report a closed socket under a descriptor that a new connection has by now.
+        if count < 0, errno == EAGAIN { return .nothing }
         guard count > 0, start[0] == SSL3_RT_HANDSHAKE else { return .end(isOrderly: false) }
         // Unread bytes would wake the loop in every turn. `shakeHands` sees a hang-up.
         let isPartial = count < start.count
