@@ -51,7 +51,7 @@ def test_the_commands_print_what_the_readme_shows(programs, tmp_path, target, bu
     start = re.search(rf"^make {target}\b", readme, re.M)[0]
     terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old trial --assume-old try-build")
     eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
-    assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\. ", readme)[1])
+    assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\.\s", readme)[1])
 
     commands, greeting = split(watch)
     _, second = terminal("second", commands)
