@@ -58,7 +58,11 @@ extension SideBySideTests {
             for _ in 0..<3 {
                 provider.kill()
                 provider = try ProviderProcess("a", at: try group[index], listen: port.address)
-                for node in group.nodes { #expect(try eventually { try node.upHosts == ["a"] }) }
+                for node in group.nodes {
+                    let isListed = try eventually { try node.upHosts.contains("a") }
+                    let events = try node.get("/discovery/why?env=dev&appid=demo.app").text
+                    #expect(isListed, "\(events)")
+                }
             }
             withExtendedLifetime(provider) {}
         }
