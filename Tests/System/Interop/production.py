@@ -15,8 +15,7 @@ BLOCKS = re.compile(
 # The first minute of a new cluster, shortened.
 SHORT_PROTECTION = "[registry]\nstartup_protection_seconds = 2\n"
 PLACEHOLDERS = {
-    "shop-team": "SHOP_TOKEN", "developers": "DEVELOPER_TOKEN", "prometheus": "PROMETHEUS_TOKEN",
-    "ops": "OPS_TOKEN"}
+    "shop-team": "SHOP_TOKEN", "developers": "DEVELOPER_TOKEN", "prometheus": "PROMETHEUS_TOKEN"}
 
 
 def configuration(text, machine):

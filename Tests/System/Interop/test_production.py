@@ -76,8 +76,8 @@ def test_the_guide_leads_to_three_locked_down_nodes(programs, tmp_path):
     # A team's token does not make its holder a node.
     assert "-403" in machines[0].type("discovery cancel infra.discovery discovery-2")[1]
     # The tokens for looking have cut no reader off, and allow no write.
-    assert machines[0].type("DISCOVERY_TOKEN= discovery fetch infra.discovery")[0] == 0
-    assert "-403" not in machines[0].type("DISCOVERY_TOKEN= discovery fetch shop.cart")[1]
+    assert machines[0].type("discovery register shop.cart a --addr http://10.1.1.1:80")[0] == 0
+    assert "10.1.1.1" in machines[0].type("DISCOVERY_TOKEN= discovery fetch shop.cart")[1]
     for name in ["developers", "prometheus"]:
         command = f"DISCOVERY_TOKEN={tokens[name]} discovery register a h --addr http://10.1.1.1:80"
         assert "-403" in machines[0].type(command)[1]
