@@ -6,8 +6,8 @@
 /// wins.
 ///
 /// Layout: a flag byte (`isPlain`), region, version, the number of addresses, the addresses, the
-/// number of metadata entries, and their keys and values in turn. A number has two bytes, and so
-/// has the length in front of each field.
+/// number of metadata entries, and their keys and values in turn. A number has two bytes,
+/// big-endian, and so has the length in front of each field.
 package struct InstanceContent: Equatable, Sendable {
     package let packed: [UInt8]
 

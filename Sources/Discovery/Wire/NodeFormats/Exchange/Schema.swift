@@ -173,6 +173,8 @@ enum Schema {
         case registered = 2
         case upSince = 3
         case content = 4
+        /// Where the registration came from, as an IPv6 address of 16 bytes. The `host:port` of the
+        /// receiving node follows a loopback or link-local address.
         case source = 5
         case health = 6
         case checkHeaders = 7
@@ -186,6 +188,7 @@ enum Schema {
     }
 
     enum OpenPort: UInt8, ProtobufField {
+        /// A position in the instance's list of addresses.
         case address = 1
         case source = 2
     }

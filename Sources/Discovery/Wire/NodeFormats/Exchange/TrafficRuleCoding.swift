@@ -1,10 +1,22 @@
 import DiscoveryCore
 
 /// A traffic rule in a record of exchange version 2 and of store format 2.
+///
+/// The record's key says what the rule is about. Capitals stand for names, and `*` is literal:
+///
+/// | rule | key |
+/// |---|---|
+/// | the schedule for the consumers in one zone | `ENV APPID rule ZONE` |
+/// | a spill-over | `ENV APPID spill_over *`, `ENV * env_spill_over *` |
+/// | the end of an app's older schedules and spill-over | `ENV APPID schedule *` |
+/// | a split | `ENV APPID split *` |
+/// | a warm-up | `ENV APPID warm_up *`, `ENV * env_warm_up *` |
+/// | an evacuation | `ZONE * zone *`, `HOST * machine ZONE` |
 enum TrafficRuleCoding {
     private enum Field: UInt8, ProtobufField {
         case length = 1
         case shares = 2
+        /// For a machine, 100 means all zones, and 0 only the zone of the record's key.
         case percent = 3
         case since = 4
         case reason = 5
