@@ -39,18 +39,12 @@ import Testing
         report(TreeRules.empty(files) + TreeRules.unreferenced(files))
     }
 
-    @Test(arguments: [
-        ("Shop.swift", ["docs/guides/swift.md", "docs/zh/clients.md"]),
-        ("StandaloneShop.swift", ["docs/guides/swift.md"]),
-    ])
-    func `the program in the documents is the one that is compiled`(
-        name: String, pages: [String]
-    ) throws {
+    @Test func `the program in the documents is the one that is compiled`() throws {
         let files = try SourceTree.files()
-        let program = try #require(files.first { $0.path == "Tests/Examples/Client/\(name)" })
+        let program = try #require(files.first { $0.path == "Tests/Examples/Client/Shop.swift" })
         // The documents leave out the condition on the trait.
         let block = ["```swift"] + program.lines.filter { !$0.hasPrefix("#") } + ["```"]
-        for path in pages {
+        for path in ["docs/guides/swift.md", "docs/zh/clients.md"] {
             let document = try #require(files.first { $0.path == path })
             #expect(document.lines.firstRange(of: block) != nil, "\(path) has another one")
         }

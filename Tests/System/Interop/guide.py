@@ -8,6 +8,11 @@ Two comments, which readers do not see, do what the guide's prose asks for:
 
     <!-- test: COMMANDS -->    runs COMMANDS; `trial_node` is `make run`, `cluster` `make cluster`
     <!-- file: NAME -->        saves the next block as NAME
+
+Use a comment only for a step that the prose describes, or a reader gets another result than the
+test. A page has one shell, in a new folder and a network namespace with only loopback. It may use
+curl, dig, python3, openssl, grep and sed, but not jq, and must show the output of one command at
+least. Put what cannot run there, such as systemctl, into an `sh` block, which is not run.
 """
 import os
 import re

@@ -1,28 +1,38 @@
 """Follows docs/guides/production.md on three machines.
 
 A comment `<!-- on: MACHINE -->` or `<!-- on: all -->` marks each block that the reader uses. A
-`text` block right after it is the output, which is compared by the rules of guide.py.
+`text` block right after it is the output, which is compared by the rules of guide.py. Two steps
+stand only in the prose: the CA of tls.md, and config/production.toml.
 """
 import re
 
-from guide import Step
+from guide import COMMAND, PARTS, Step
 from support import ROOT, eventually
 
 PAGE = (ROOT / "docs/guides/production.md").read_text()
 ADDRESSES = dict(re.findall(r"^\| (discovery-\d) \| ([\d.]+) \|$", PAGE, re.M))
 BLOCKS = re.compile(
-    r"<!-- on: (\S+) -->\s*^```(\w+)\n(.*?)^```\s*(?:^```text\n(.*?)^```)?", re.S | re.M)
+    r"<!-- on: (\S+) -->\s*^```sh\n(.*?)^```\s*(?:^```text\n(.*?)^```)?", re.S | re.M)
 # The first minute of a new cluster, shortened.
 SHORT_PROTECTION = "[registry]\nstartup_protection_seconds = 2\n"
 PLACEHOLDERS = {
     "shop-team": "SHOP_TOKEN", "developers": "DEVELOPER_TOKEN", "prometheus": "PROMETHEUS_TOKEN"}
 
 
-def configuration(text, machine):
+def configuration(machine):
+    text = (ROOT / "config/production.toml").read_text()
     own = {"host": machine.name, "advertise": f"{machine.address}:7171"}
     return re.sub(
         r"(?m)^(\w+) = .*# per machine$", lambda line: f'{line[1]} = "{own[line[1]]}"', text
     ) + SHORT_PROTECTION
+
+
+def create_ca(machine):
+    """Follows the first two blocks of the TLS guide."""
+    authority, script, *_ = PARTS.finditer((ROOT / "docs/guides/tls.md").read_text())
+    command = COMMAND.match(authority["session"])[1]
+    save = f"cat >{script['name']} <<'END'\n{script['text']}END\n"
+    run(machine, Step(f"cd /etc/discovery\n{command}\n{save}"))
 
 
 def run(machine, step):
@@ -37,14 +47,14 @@ def run(machine, step):
 def follow(machines):
     """Returns the tokens that the guide has made, by the name of their principal."""
     tokens, compared = {}, 0
-    for place, language, text, shown in BLOCKS.findall(PAGE):
+    create_ca(machines[0])
+    for place, text, shown in BLOCKS.findall(PAGE):
         for name, placeholder in PLACEHOLDERS.items():
             text = text.replace(placeholder, tokens.get(name, ""))
         for machine in (each for each in machines if place in ("all", each.name)):
-            if language == "toml":
-                assert (ROOT / "config/production.toml").read_text().endswith(text)
-                machine.configure(configuration(text, machine))
-            elif text == "sudo systemctl restart discovery\n":
+            if "check-config" in text:
+                machine.configure(configuration(machine))
+            if text == "sudo systemctl restart discovery\n":
                 machine.restart()
             else:
                 printed = run(machine, Step(text, shown))
@@ -60,8 +70,8 @@ def renew_certificate(machines):
         return {machine.type("cat /etc/discovery/node.crt")[1] for machine in machines}
 
     (old,) = certificates()
-    for _, _, text, _ in BLOCKS.findall(PAGE):
-        if "node.key" in text and "[tls]" not in text:
+    for _, text, _ in BLOCKS.findall(PAGE):
+        if "node.key" in text:
             run(machines[0], Step(text))
     (new,) = certificates()
     assert new != old
