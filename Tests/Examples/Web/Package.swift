@@ -2,6 +2,8 @@
 import PackageDescription
 
 // A package of its own, as a user's is: it shows that the libraries build for others.
+// It listens on port 8080, and calls /count of the app stock. To run it beside a trial node:
+//     DISCOVERY_NODES=127.0.0.1:7171 DEPLOY_ENV=dev ZONE=local swift run
 let package = Package(
     name: "web-example",
     platforms: [.macOS(.v26)],

@@ -4,7 +4,7 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// The one way between the protocols and the node. One for each loop, on its thread.
+/// The way of HTTP requests to the node. One for each loop, on its thread.
 ///
 /// A request enters in `receive`: it is routed, limited, decoded and authorized. Its outcome comes
 /// to `deliver`, which audits and encodes it. Every response is counted in `count`.
