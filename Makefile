@@ -297,10 +297,12 @@ tsan: deps
 	@# Reports go to files, because a node that a test kills has no exit code to show them.
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
 	@# Its node is too slow to fill the memory with polls for unknown apps before these polls end.
+	@# It maps a file that a limit on the size of files cuts, and it blocks signals in a handler.
 	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
 	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
 	    $(QUIETLY) $(call all_tests,$(call tsan,test) --skip-build \
-	        --skip '^ClusterTests\.|a key of any depth|greedy polls for unknown apps'); \
+	        --skip '^ClusterTests\.|a key of any depth|greedy polls for unknown apps' \
+	        --skip 'an audit file without room|with a backtrace of each thread'); \
 	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
 
 # Run the fuzz tests for FUZZ_SECONDS each, from SEED or from a new seed.
