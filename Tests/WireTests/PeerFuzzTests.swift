@@ -51,14 +51,20 @@ import Testing
         return result
     }
 
-    /// What a reader adds to a message is not written.
+    /// Writers leave out empty names, and what a reader has added to a message.
     private static func written(_ exchange: Exchange) -> Exchange {
-        guard case .changes(var changes) = exchange else { return exchange }
-        changes.unreadable = []
-        return .changes(changes)
+        switch exchange {
+        case .changes(var changes):
+            changes.unreadable = []
+            return .changes(changes)
+        case .entries(var entries):
+            if entries.zone == "" { entries.zone = nil }
+            return .entries(entries)
+        default: return exchange
+        }
     }
 
-    /// Writers also leave out empty names, and in version 1 the kinds of event that 1.0 refuses.
+    /// In version 1, writers also leave out the kinds of event that 1.0 refuses.
     private static func written(_ reply: ExchangeReply, in version: ExchangeVersion)
         -> ExchangeReply
     {
@@ -71,6 +77,7 @@ import Testing
             changes.missedZones.removeAll(where: \.isEmpty)
             changes.unsteady.removeAll(where: \.isEmpty)
             changes.backlogZones.removeAll(where: \.isEmpty)
+            if changes.formerName == "" { changes.formerName = nil }
             return .changes(changes)
         case .events(let events) where version == .v1:
             return .events(events.filter(\.kind.isInVersion1))
@@ -81,15 +88,19 @@ import Testing
     @Test(arguments: ExchangeVersion.allCases)
     func `no exchange traps, and what is accepted is sound`(version: ExchangeVersion) throws {
         var accepted = 0
-        Self.fuzz { values in
+        // A mutation can change the version, so each message is written back in its own.
+        try Self.fuzz { values in
             let question = mutated(ExchangeTests.written(values.exchange(), in: version), &values)
             if let read = exchange(question).map(Self.written) {
+                let version = try ExchangeReader.version(of: question.span)
                 accepted += 1
                 FuzzTests().check(read)
                 #expect(exchange(ExchangeTests.written(read, in: version)) == read)
             }
             let answer = mutated(ExchangeTests.written(values.reply(), in: version), &values)
-            if let read = reply(answer).map({ Self.written($0, in: version) }) {
+            if let parsed = reply(answer) {
+                let version = try ExchangeReader.version(of: answer.span)
+                let read = Self.written(parsed, in: version)
                 accepted += 1
                 FuzzTests().check(read)
                 #expect(reply(ExchangeTests.written(read, in: version)) == read)
