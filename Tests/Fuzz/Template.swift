@@ -1,1 +1,1 @@
-../../Sources/Discovery/Commands/Watching/Template.swift
+../../Sources/Discovery/Commands/Reading/Watching/Template.swift

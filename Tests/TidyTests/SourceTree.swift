@@ -38,31 +38,37 @@ enum SourceTree {
         FileManager.default.fileExists(atPath: root.appending(path: path).path)
     }
 
+    /// The symbolic links, which `files` leaves out.
+    static func symbolicLinks() throws -> [String] { try paths(where: \.isSymbolicLink) }
+
     private static let cached = Result { try read() }
 
     private static func read() throws -> [SourceFile] {
-        let top = try FileManager.default.contentsOfDirectory(atPath: root.path)
-        var paths = top.filter { name in
+        let top = try FileManager.default.contentsOfDirectory(atPath: root.path).filter { name in
             [".swift", ".md", ".yaml", "Makefile", "Dockerfile"].contains { name.hasSuffix($0) }
         }
+        return try (top + paths(where: \.isRegularFile)).sorted().map { path in
+            let data = try Data(contentsOf: root.appending(path: path))
+            return SourceFile(path: path, text: String(decoding: data, as: UTF8.self))
+        }
+    }
+
+    private static func paths(where isOfKind: (URLResourceValues) -> Bool?) throws -> [String] {
+        let keys: Set<URLResourceKey> = [.isRegularFileKey, .isSymbolicLinkKey]
+        var paths: [String] = []
         for folder in folders {
             let url = root.appending(path: folder)
             guard FileManager.default.fileExists(atPath: url.path) else { continue }
             // Build folders are hidden.
             guard
                 let files = FileManager.default.enumerator(
-                    at: url, includingPropertiesForKeys: [.isRegularFileKey],
-                    options: .skipsHiddenFiles)
+                    at: url, includingPropertiesForKeys: Array(keys), options: .skipsHiddenFiles)
             else { continue }
-            for case let file as URL in files {
-                let isFile = try file.resourceValues(forKeys: [.isRegularFileKey]).isRegularFile
-                guard isFile == true, !binaries.contains(file.pathExtension) else { continue }
+            for case let file as URL in files where !binaries.contains(file.pathExtension) {
+                guard isOfKind(try file.resourceValues(forKeys: keys)) == true else { continue }
                 paths.append(folder + file.path.dropFirst(url.path.count))
             }
         }
-        return try paths.sorted().map { path in
-            let data = try Data(contentsOf: root.appending(path: path))
-            return SourceFile(path: path, text: String(decoding: data, as: UTF8.self))
-        }
+        return paths
     }
 }

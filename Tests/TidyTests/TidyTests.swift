@@ -54,6 +54,12 @@ import Testing
         report(LinkRules.broken(try SourceTree.files(), exists: SourceTree.exists))
     }
 
+    @Test func `every symbolic link leads to a file`() throws {
+        let links = try SourceTree.symbolicLinks()
+        #expect(links.contains("Tests/Fuzz/Template.swift"))
+        #expect(links.filter { !SourceTree.exists($0) } == [])
+    }
+
     @Test func `every mutation still has its text to break, once`() throws {
         report(TreeRules.mutations(try SourceTree.files()))
     }
