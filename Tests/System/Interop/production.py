@@ -5,6 +5,7 @@ A comment `<!-- on: MACHINE -->` or `<!-- on: all -->` marks each block that the
 stand only in the prose: the CA of tls.md, and config/production.toml.
 """
 import re
+import shlex
 
 from guide import COMMAND, PARTS, Step
 from support import ROOT, eventually
@@ -28,11 +29,12 @@ def configuration(machine):
 
 
 def create_ca(machine):
-    """Follows the first two blocks of the TLS guide."""
+    """Follows the first two blocks of the TLS guide, as root."""
     authority, script, *_ = PARTS.finditer((ROOT / "docs/guides/tls.md").read_text())
     command = COMMAND.match(authority["session"])[1]
     save = f"cat >{script['name']} <<'END'\n{script['text']}END\n"
-    run(machine, Step(f"cd /etc/discovery\n{command}\n{save}"))
+    commands = shlex.quote(f"{command}\n{save}")
+    run(machine, Step(f"cd /etc/discovery\nsudo sh -ec {commands}\n"))
 
 
 def run(machine, step):
