@@ -9,6 +9,7 @@
 // Prints "listening PORT" when ready. With --hold a request to /hold is kept until GET /release
 // arrives; then all kept requests are answered, and the release last. GET /held tells how many are
 // kept (as the body "{"code":0,"held":N}"), so that a load generator knows when all have arrived.
+// With --hold a request to /late is answered after LATE_SECONDS, as by a service that hangs.
 // With --waste it spins for that share of its CPU time: a known handicap, to test the benchmark.
 
 #include <event2/buffer.h>
@@ -27,6 +28,8 @@
 #define BODY_BYTES_MAX (64 * 1024 * 1024)
 // Reading the CPU time is a system call, so the waste of this many requests is made at once.
 #define WASTE_REQUESTS 64
+// Far beyond the time-out of a check.
+#define LATE_SECONDS 30
 
 struct yardstick {
     char *body;
@@ -83,12 +86,32 @@ static void release(struct evhttp_request *request) {
     answer(request, yardstick.body, yardstick.body_bytes);
 }
 
+static void on_late(evutil_socket_t none, short what, void *request) {
+    (void)none;
+    (void)what;
+    answer(request, yardstick.body, yardstick.body_bytes);
+}
+
+// evhttp does not read while a request waits, so only an answer frees the file of a client that
+// has left. Without one, checks that time out would use up all files.
+static void answer_late(struct evhttp_request *request) {
+    struct event_base *base = evhttp_connection_get_base(evhttp_request_get_connection(request));
+    struct timeval delay = {.tv_sec = LATE_SECONDS};
+    if (event_base_once(base, -1, EV_TIMEOUT, on_late, request, &delay) != 0) {
+        abort();
+    }
+}
+
 static void on_request(struct evhttp_request *request, void *unused) {
     (void)unused;
     if (yardstick.hold) {
         const char *uri = evhttp_request_get_uri(request);
         if (strncmp(uri, "/hold", 5) == 0) {
             hold(request);
+            return;
+        }
+        if (strcmp(uri, "/late") == 0) {
+            answer_late(request);
             return;
         }
         if (strcmp(uri, "/release") == 0) {

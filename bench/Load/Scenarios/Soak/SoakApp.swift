@@ -53,7 +53,7 @@ struct SoakApp {
         guard let checkPort else { return "" }
         let check = #","discovery.check":"http://127.0.0.1:\#(checkPort)"#
         return host == Self.hangingHost
-            ? check + #"/hold+initial%3Dcritical","discovery.lease":"permanent""#
+            ? check + #"/late+initial%3Dcritical","discovery.lease":"permanent""#
             : check + #"/health""#
     }
 }
