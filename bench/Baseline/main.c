@@ -55,8 +55,8 @@ static void answer(struct evhttp_request *request, const void *body, size_t body
     evbuffer_free(buffer);
 }
 
-// libevent frees the kept request with its connection: forget it first. Linear, but only called
-// for clients that leave while they are held.
+// libevent frees the kept request with its connection: forget it first. Linear, but rarely called:
+// evhttp does not notice that a held client has left.
 static void on_close(struct evhttp_connection *connection, void *unused) {
     (void)unused;
     for (int index = 0; index < yardstick.held_count; index++) {
