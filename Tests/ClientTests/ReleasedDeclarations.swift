@@ -224,4 +224,16 @@ public enum ReleasedDeclarations {
                 verifiesCertificate: false),
         ]
     }
+
+    // MARK: Added by 1dee473f
+
+    #if !Integrations
+    @inlinable public static func withoutTheTrait(
+        _ configuration: ClientConfiguration, _ registry: InMemoryRegistry
+    ) throws {
+        _ = try RegistryClient(configuration)
+        let _: RegistryClient = try registry.makeClient(hostname: "")
+        let _: RegistryClient = try registry.makeClient { $0 = configuration }
+    }
+    #endif
 }

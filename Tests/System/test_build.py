@@ -88,14 +88,14 @@ class Upgrades(unittest.TestCase):
         made = self.check(self.program)
         self.assertEqual(made.returncode, 0, made.stderr)
         self.assertIn(f"with {self.program}\n", made.stdout)
-        self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0", made.stdout.splitlines()[-2])
+        self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0 1.5.0", made.stdout.splitlines()[-2])
 
     def test_a_release_that_is_missing_fails_the_run_after_the_others(self):
         for release in ["no-commit", "no/file", self.script("other", "echo other 1.2.0")]:
             made = self.check(f"{release} {self.program}")
             self.assertNotEqual(made.returncode, 0)
             self.assertIn(f"RELEASED: {release} ", made.stderr)
-            self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0", made.stdout)
+            self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0 1.5.0", made.stdout)
 
     def test_no_release_is_no_pass(self):
         self.assertNotEqual(self.check("").returncode, 0)

@@ -62,10 +62,12 @@ extension SideBySideTests {
                     switch (row[0], name) {
                     case ("node", "NOTIFY_SOCKET"): try tellsSystemd("READY=1")
                     case ("node", "WATCHDOG_USEC"): try tellsSystemd("WATCHDOG=1")
+                    case ("node", "RUNTIME_DIRECTORY"): try getsResultOfReload(name)
                     case ("node", _): try changesSettings(name)
                     case ("command", "DISCOVERY_SERVER"), ("command", "DISCOVERY_NODES"):
                         try namesNode(name)
                     case ("command", "DISCOVERY_ADMIN"): try namesAdminPort(name)
+                    case ("command", "DISCOVERY_TIMEOUT"): try shortensDeadline(name)
                     case ("command", "DISCOVERY_TOKEN"), ("command", "DISCOVERY_TOKEN_FILE"):
                         try givesRights(name)
                     case ("command", "DISCOVERY_CA"), ("command", "DISCOVERY_CERT"),
@@ -74,6 +76,11 @@ extension SideBySideTests {
                     case ("command", "KUBERNETES_SERVICE_HOST"),
                         ("command", "KUBERNETES_SERVICE_PORT"):
                         try namesAPIServer(name)
+                    case ("command", "CONSUL_HTTP_TOKEN"), ("command", "CONSUL_HTTP_TOKEN_FILE"):
+                        try givesTokenToConsul(name)
+                    case ("command", "CONSUL_CACERT"), ("command", "CONSUL_CLIENT_CERT"),
+                        ("command", "CONSUL_CLIENT_KEY"):
+                        try isNeededForTLSToConsul(name)
                     default: try changesRegistration(name)
                     }
                 #expect(hasEffect, "\(row)")
@@ -107,6 +114,33 @@ extension SideBySideTests {
             }
         }
 
+        private func getsResultOfReload(_ name: String) throws -> Bool {
+            let folder = try TemporaryFolder()
+            let manager = try DatagramSocket(path: folder.path(of: "notify"))
+            let child = try ChildProcess(
+                ChildProcess.discovery(), ["serve", "--listen", "127.0.0.1:0", "--admin", ""],
+                environment: ["NOTIFY_SOCKET": folder.path(of: "notify"), name: folder.path])
+            guard manager.receive().hasPrefix("READY=1") else { return false }
+            child.send(SIGHUP)
+            let link = folder.path(of: "reload")
+            return withExtendedLifetime((folder, child)) {
+                eventually {
+                    (try? FileManager.default.destinationOfSymbolicLink(atPath: link)) == "ok"
+                }
+            }
+        }
+
+        /// Without the variable, the command waits 10 s for a node that does not respond.
+        private func shortensDeadline(_ name: String) throws -> Bool {
+            let silent = try CheckedService()
+            silent.answer(nil)
+            let start = ContinuousClock.now
+            let ended = try FinishedCommand(["nodes", "--server", silent.url], [name: "100ms"])
+            return withExtendedLifetime(silent) {
+                ended.code == 3 && ContinuousClock.now - start < .seconds(8)
+            }
+        }
+
         private func namesNode(_ name: String) throws -> Bool {
             let node = try NodeProcess()
             return try FinishedCommand(["nodes"], [name: node.clientAddress]).output
@@ -134,6 +168,42 @@ extension SideBySideTests {
             let without = try FinishedCommand(words, all.filter { $0.key != name })
             return withExtendedLifetime((node, folder)) {
                 with.errors.contains("--api-ca:") && !without.errors.contains("--api-ca:")
+            }
+        }
+
+        private func mirror(_ url: String, to node: NodeProcess) -> [String] {
+            [
+                "mirror", "consul", url, "--dc", "d", "--dry-run", "--env", "dev",
+                "--server", node.clientAddress,
+            ]
+        }
+
+        private func givesTokenToConsul(_ name: String) throws -> Bool {
+            let (node, folder) = (try NodeProcess(), try TemporaryFolder())
+            let consul = try CheckedService(status: 403)
+            try folder.write("token", "marker")
+            let value = name.hasSuffix("_FILE") ? folder.path(of: "token") : "marker"
+            _ = try FinishedCommand(mirror(consul.url, to: node), [name: value])
+            return withExtendedLifetime((node, folder)) {
+                consul.requests.contains { $0.contains("X-Consul-Token: marker") }
+            }
+        }
+
+        /// A node stands in for Consul. The mirror notices that only if the handshake succeeds.
+        private func isNeededForTLSToConsul(_ name: String) throws -> Bool {
+            let own = try TestCertificate("node")
+            let node = try NodeProcess(
+                own.settings + "client_ca = \"\(own.chain)\"\nclients = \"require\"\n")
+            let words = mirror("https://127.0.0.1:\(try #require(node.securePort))", to: node)
+            let all = [
+                "CONSUL_CACERT": own.chain, "CONSUL_CLIENT_CERT": own.chain,
+                "CONSUL_CLIENT_KEY": own.key,
+            ]
+            let with = try FinishedCommand(words, all)
+            let without = try FinishedCommand(words, all.filter { $0.key != name })
+            let refusal = "is a Discovery node"
+            return withExtendedLifetime((own, node)) {
+                with.errors.contains(refusal) && !without.errors.contains(refusal)
             }
         }
 

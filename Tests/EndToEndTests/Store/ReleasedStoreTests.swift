@@ -1,3 +1,4 @@
+import DiscoveryCore
 import Foundation
 import TestSupport
 import Testing
@@ -6,9 +7,9 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// The releases wrote store-1.1.0.db, store-1.2.0.db, store-1.3.0.db and store-1.4.0.db, and
-    /// gave the responses in store-1.1.0.json, store-1.2.0.json, store-1.3.0.json and
-    /// store-1.4.0.json.
+    /// The releases wrote store-1.1.0.db, store-1.2.0.db, store-1.3.0.db, store-1.4.0.db and
+    /// store-1.5.0.db, and gave the responses in store-1.1.0.json, store-1.2.0.json,
+    /// store-1.3.0.json, store-1.4.0.json and store-1.5.0.json.
     ///
     /// - 1.1.0 has clients of Consul and Eureka. The node here may not call loopback, so it makes
     ///   no HTTP check.
@@ -17,6 +18,8 @@ extension SideBySideTests {
     /// - 1.3.0 has splits by version and by metadata, a split that was cleared, the warm-ups of an
     ///   app and of an env, and the history of these rules.
     /// - 1.4.0 has a split that two updates made, a drain, a warm-up and a permanent instance.
+    /// - 1.5.0 has a label, an edited instance, and copies from Consul and Eureka. The mirror has
+    ///   removed one copy, and another is unlisted because its provider has registered itself.
     @Suite struct ReleasedStoreTests {
         private let folder: TemporaryFolder
 
@@ -66,7 +69,7 @@ extension SideBySideTests {
 
         @Test(arguments: [
             ("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0), ("store-1.3.0", 5, 0),
-            ("store-1.4.0", 4, 1),
+            ("store-1.4.0", 4, 1), ("store-1.5.0", 6, 1),
         ])
         func `a store of a release opens whole, also a second time`(
             name: String, responses: Int, tombstones: Int
@@ -86,6 +89,27 @@ extension SideBySideTests {
                 #expect(try node.metric("discovery_store_failures_total") == 0)
                 #expect(node.stop() == .exited(0))
             }
+        }
+
+        @Test func `the label of 1.5.0 names its cluster and its env`() throws {
+            try StoreFixtureTests.install("store-1.5.0", in: folder)
+            let stored = try StoreFile.read(folder.path(of: "registry.db")).contents.stored
+            let label = try #require(stored?.label)
+            #expect(label.cluster == "main" && label.env == "dev")
+            #expect(label.unconfirmedSince == nil)
+        }
+
+        @Test func `a copy of 1.5.0 is listed again when its provider deregisters`() throws {
+            try StoreFixtureTests.install("store-1.5.0", in: folder)
+            let node = try start()
+            func isListed() throws -> Bool {
+                try node.get("/discovery/fetch?env=dev&appid=web&status=1").text
+                    .contains("moved@m3~mirror.dc1")
+            }
+            #expect(try !isListed())
+            let form = "env=dev&zone=sh001&appid=web&hostname=own"
+            #expect(try node.post("/discovery/cancel", form).code == 0)
+            #expect(try eventually { try isListed() })
         }
 
         /// Release 1.2 set field 12 of a record for an instance that it took for dead.

@@ -29,11 +29,16 @@ extension SideBySideTests {
             let path = folder.path(of: "registry.db")
             try FileManager.default.copyItem(atPath: fixture(name, "db").path, toPath: path)
             let now = Int(Date().timeIntervalSince1970) * 1_000_000_000
-            try Database(writing: path).run(
+            let database = try Database(writing: path)
+            try database.run(
                 """
                 UPDATE records SET heard = heard + \(now) - (SELECT time FROM last_write);
                 UPDATE last_write SET time = \(now)
                 """)
+            // A label counts only if it has the time of the last write.
+            if try database.integer("SELECT count(*) FROM sqlite_master WHERE name = 'label'") > 0 {
+                try database.run("UPDATE label SET time = \(now)")
+            }
         }
 
         private func expectWhole(_ format: StoreFormat) throws {
