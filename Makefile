@@ -41,7 +41,7 @@ MIXED ?=
 # Arguments for pytest in `make test-interop`, such as -k grpc.
 INTEROP ?=
 # The releases that upgrades start from: commits, or paths of programs. Comparisons take the last.
-RELEASED ?= $(if $(MIXED),28647dd8,b72df83 c9872b8 28647dd8 a280235e 0cb44fe1)
+RELEASED ?= $(if $(MIXED),28647dd8,b72df83 c9872b8 28647dd8 a280235e 0cb44fe1 1dee473f)
 LAST_RELEASED = SWIFT='$(SWIFT)' Tests/Scripts/released.sh '$(lastword $(RELEASED))'
 UNTRIED := .build-released/untried
 # The targets that `make release-check` runs.
