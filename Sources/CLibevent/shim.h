@@ -13,7 +13,11 @@
 #include <event2/bufferevent.h>
 #include <event2/event.h>
 #include <event2/http.h>
+#include <event2/listener.h>
 #include <event2/util.h>
+
+#include "request.h"
+
 // The Glibc module does not export eventfd, which wakes loops.
 #include <sys/eventfd.h>
 // Nor mallopt, which makes large pieces of memory go back to the system.

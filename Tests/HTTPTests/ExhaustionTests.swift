@@ -9,10 +9,12 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 
 @Suite(.serialized, .onOwnThread) struct `Running out of descriptors` {
     // In a process of its own: the limit would hit every other test.
-    @Test func `accepting pauses instead of spinning, and goes on when there are some again`() async
-    {
-        await #expect(processExitsWith: .success) {
-            let server = try TestServer()
+    @Test(arguments: [false, true])
+    func `accepting pauses instead of spinning, and goes on when there are some again`(
+        isDirect: Bool
+    ) async {
+        await #expect(processExitsWith: .success) { [isDirect = isDirect as Bool] in
+            let server = try TestServer(engine: isDirect ? .direct : .evhttp)
             let open = server.connect()
             #expect(open.sendAndReceive(get)?.status == 200)
 
@@ -37,23 +39,6 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
             limit.rlim_cur = before
             unsafe setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
             #expect(late.receiveReply()?.status == 200)
-        }
-    }
-}
-
-@Suite(.serialized, .onOwnThread) struct `The parser of a loop` {
-    @Test func `a message that evhttp refuses does not harm the next one`() throws {
-        let server = try TestServer()
-        let (socket, events) = (server.connect(), server.events)
-        for _ in 0..<3 {
-            #expect(socket.sendAndReceive(get)?.body == "get /| - ")
-            server.group.handles[0].perform { loop in
-                for case let connection? in loop.connections {
-                    let isTaken = loop.parser.parse(Span(), MessageHead(), from: connection)
-                    events.add(.message(isTaken ? "taken" : "refused"))
-                }
-            }
-            #expect(events.next() == .message("refused"))
         }
     }
 }
@@ -89,7 +74,7 @@ private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
         unsafe gmtime_r(&time, &parts)
         var text = [CChar](repeating: 0, count: 64)
         let count = unsafe strftime(&text, text.count, "%a, %d %b %Y %H:%M:%S GMT", &parts)
-        let expected = text.prefix(count).map { UInt8(bitPattern: $0) }
+        let expected = String(decoding: text.prefix(count).map(UInt8.init), as: UTF8.self)
         #expect(ReplyWriter.date(UInt64(second)) == expected)
     }
 

@@ -82,7 +82,7 @@ struct RequestStreams {
     }
 }
 
-@Suite(.serialized, .onOwnThread) struct `Fuzzing the frame guard` {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct `Fuzzing the frame guard` {
     @Test func `what it finds in any bytes does not depend on how they are split`() {
         let seed = Seed("HTTP_FUZZ_SEED").value
         var streams = RequestStreams(generator: SplitMix64(seed: seed))
@@ -100,7 +100,7 @@ struct RequestStreams {
         }
     }
 
-    @Test func `whatever it accepts, evhttp delivers: the same messages, in order`() throws {
+    @Test func `whatever it accepts, an engine delivers: the same messages, in order`() throws {
         let seed = Seed("HTTP_FUZZ_SEED").value
         var streams = RequestStreams(generator: SplitMix64(seed: seed))
         let server = try TestServer(logsAll: true, Self.limits)

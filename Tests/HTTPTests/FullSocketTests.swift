@@ -5,7 +5,8 @@ import Testing
 @testable import DiscoveryHTTP
 
 /// The last byte of a large reply can leave the socket without room for what follows.
-@Suite(.serialized, .onOwnThread, .alsoOverTLS) struct `Writing to a full socket` {
+@Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines)
+struct `Writing to a full socket` {
     private static let expecting =
         "POST / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"
 

@@ -7,7 +7,7 @@ import Testing
 private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
 
-@Suite(.serialized, .onOwnThread) struct `Groups of loops` {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct `Groups of loops` {
     @Test func `two loops share one port and both serve`() throws {
         let server = try TestServer(loops: 2)
         var loops: Set<Int> = []

@@ -6,7 +6,7 @@ import Testing
 private let get = "GET /next HTTP/1.1\r\nHost: h\r\n\r\n"
 private let park = "GET /park HTTP/1.1\r\nHost: h\r\nX-Mark: m\r\n\r\n"
 
-@Suite(.serialized, .onOwnThread, .alsoOverTLS) struct `Holding requests` {
+@Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines) struct `Holding requests` {
     @Test func `a held request is answered from another thread`() throws {
         let server = try TestServer()
         let socket = server.connect()

@@ -14,7 +14,7 @@ private func deferred(port: UInt16 = 0) -> ListenerConfiguration {
 }
 
 /// Listeners that are bound at start and opened later.
-@Suite(.serialized, .onOwnThread) struct `Opening later` {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct `Opening later` {
     @Test(arguments: [1, 2])
     func `connections are refused before, and served after`(_ loops: Int) throws {
         let server = try TestServer(

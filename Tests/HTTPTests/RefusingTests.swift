@@ -6,7 +6,7 @@ import Testing
 private let get = "GET /good HTTP/1.1\r\nHost: h\r\n\r\n"
 private let post = "POST / HTTP/1.1\r\nHost: h\r\n"
 
-@Suite(.serialized, .onOwnThread, .alsoOverTLS) struct `Refusing bad messages` {
+@Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines) struct `Refusing bad messages` {
     static let rows: [(String, String, Int, String)] = [
         (
             "conflicting lengths", "\(post)Content-Length: 5\r\nContent-Length: 50\r\n\r\nhello",

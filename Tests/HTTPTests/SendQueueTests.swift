@@ -3,7 +3,7 @@ import Testing
 
 @testable import DiscoveryHTTP
 
-@Suite(.serialized, .onOwnThread, .alsoOverTLS) struct SendQueueTests {
+@Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines) struct SendQueueTests {
     private static let list = SharedBody([UInt8](repeating: 0x61, count: 40_000))
     private static let large = Flow(topic: 100, byteCount: 1)
     private static let medium = Flow(topic: 200, byteCount: 1)

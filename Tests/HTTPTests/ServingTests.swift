@@ -4,7 +4,7 @@ import Testing
 
 private let get = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 
-@Suite(.serialized, .onOwnThread, .alsoOverTLS) struct `Serving requests` {
+@Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines) struct `Serving requests` {
     @Test func `a request is answered with its own target, header and body`() throws {
         let server = try TestServer()
         let socket = server.connect()

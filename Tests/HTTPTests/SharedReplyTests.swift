@@ -3,7 +3,8 @@ import Testing
 
 @testable import DiscoveryHTTP
 
-@Suite(.serialized, .onOwnThread, .alsoOverTLS) struct `Replies with a shared body` {
+@Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines)
+struct `Replies with a shared body` {
     /// The sizes lie around those at which pieces are copied, put together, or sent as they are.
     @Test(arguments: [
         [], [1], [131_071, 1], [131_072, 1], [7, 300_000, 1, 32_767, 32_768, 5, 600_000, 2],

@@ -9,7 +9,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
 
 /// Nobody can lock others out by taking all that is scarce. A greedy client comes from 127.0.0.2
 /// here, all others from 127.0.0.1.
-@Suite(.serialized, .onOwnThread) struct `Fair shares` {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct `Fair shares` {
     private func makeServer(connections: Int) throws -> TestServer {
         var limits = HTTPLimits()
         limits.connectionsMax = connections

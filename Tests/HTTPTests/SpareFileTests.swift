@@ -4,7 +4,7 @@ import Testing
 
 @testable import DiscoveryHTTP
 
-@Suite(.serialized, .onOwnThread) struct SpareFileTests {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct SpareFileTests {
     private static let connectionsMax = 16
 
     private func start(loops: Int = 1) throws -> TestServer {

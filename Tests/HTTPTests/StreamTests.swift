@@ -22,7 +22,7 @@ final class EchoHandler: GRPCStreamHandler {
     var unsentCount: Int { 0 }
 }
 
-@Suite(.serialized, .onOwnThread, .alsoOverTLS) struct StreamTests {
+@Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines) struct StreamTests {
     private let head = HTTP2Client.head("/echo")
 
     @Test func `streams share a connection, beside clients of HTTP 1`() throws {

@@ -10,7 +10,7 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
 private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
 
 /// The same server over TLS.
-@Suite(.serialized, .onOwnThread) struct TLSTests {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct TLSTests {
     /// Makes a certificate and its key with the program `openssl`.
     static func makeCertificate(_ name: String = "node") throws -> Certificate {
         let folder = try TemporaryFolder()

@@ -9,20 +9,22 @@ import Testing
 final class TestServer: Sendable {
     let group: LoopGroup
     let events: EventLog
+    let engine: HTTPEngine
     private let hasJoined = Mutex(false)
     private let isSecure: Bool
 
     init(
         loops: Int = 1, listeners: [ListenerConfiguration]? = nil, logsAll: Bool = false,
         _ limits: HTTPLimits = HTTPLimits(), memory: MemoryBudget? = nil,
-        certificate: Certificate? = nil
+        certificate: Certificate? = nil, engine: HTTPEngine = .ofTest, evhttpBytesMax: Int = .max
     ) throws {
         let events = EventLog()
-        self.events = events
+        (self.events, self.engine) = (events, engine)
         isSecure = AlsoOverTLS.certificate != nil
         var configuration = LoopConfiguration(
             listeners: listeners ?? [ListenerConfiguration(host: "127.0.0.1", port: 0)],
             limits: limits)
+        (configuration.engine, configuration.evhttpBytesMax) = (engine, evhttpBytesMax)
         if let memory { configuration.memory = memory }
         for index in configuration.listeners.indices {
             configuration.listeners[index].certificate =
@@ -98,6 +100,10 @@ final class TestServer: Sendable {
     func post(message: String) {
         group.handles[0].perform { [events] _ in events.add(.message(message)) }
     }
+}
+
+extension HTTPEngine {
+    static var ofTest: HTTPEngine { BothEngines.isDirect ? .direct : .evhttp }
 }
 
 extension LoopStatistics {
@@ -191,113 +197,4 @@ final class EventLog: Sendable {
     func nextTicket() -> Ticket? {
         if case .received(let ticket, _) = next() { ticket } else { nil }
     }
-}
-
-/// Answers by path: `/park…` never, `/now…` from within `received`, `/big` with a shared body,
-/// `/megabyte` with that much, everything else at the end of the turn by describing the request.
-final class ScriptedDelegate: LoopDelegate {
-    static let okHead = ReplyHead(
-        status: 200, reason: "OK", contentType: "text/plain", headers: [("X-Test", "yes")])
-    static let closingHead = ReplyHead(
-        status: 200, reason: "OK", contentType: "text/plain", closes: true)
-
-    private let loop: EventLoop
-    private let events: EventLog
-    private var due: [(ticket: Ticket, text: String)] = []
-    private var big: SharedBody?
-    private var alarm: (ticket: Ticket, start: UInt64, end: UInt64)?
-
-    /// Also requests that are answered at once go to `events`.
-    private let logsAll: Bool
-
-    init(
-        _ loop: EventLoop, _ events: EventLog, logsAll: Bool = false
-    ) {
-        self.logsAll = logsAll
-        self.loop = loop
-        self.events = events
-    }
-
-    func received(_ request: borrowing Request) {
-        let ticket = request.ticket
-        let text = describe(request)
-        let path = request.withTarget { path, _ in text8(path) }
-        if path.hasPrefix("/postpone"), !request.wasPostponed {
-            loop.postpone(ticket)
-        } else if path.hasPrefix("/park") {
-            events.add(.received(ticket, text))
-        } else if path.hasPrefix("/now") {
-            loop.reply(ticket, Self.okHead, text.utf8.span)
-        } else if path.hasPrefix("/status/"), let status = Int(path.suffix(3)) {
-            let head = ReplyHead(status: status, reason: "Empty", contentType: "text/plain")
-            if path.contains("shared") {
-                loop.reply(ticket, head, SharedBody([UInt8](repeating: 0x62, count: 1 << 20)))
-            } else {
-                loop.reply(ticket, head, text.utf8.span)
-            }
-        } else if path.hasPrefix("/closing") {
-            loop.reply(ticket, Self.closingHead, text.utf8.span)
-        } else if path.hasPrefix("/handle") {
-            loop.handle.reply(ticket, Self.okHead, SharedBody(Array(text.utf8)))
-        } else if path.hasPrefix("/big") {
-            let body = big ?? SharedBody([UInt8](repeating: 0x62, count: 8 << 20))
-            big = body
-            loop.reply(ticket, Self.okHead, body)
-        } else if path == "/megabyte" {
-            due.append((ticket, String(repeating: "b", count: 1 << 20)))
-        } else if path == "/timer" {
-            let now = loop.monotonicNanoseconds
-            alarm = (ticket, now, now + 50_000_000)
-            loop.setDeadline(monotonicNanoseconds: now + 50_000_000)
-        } else if path == "/listener" {
-            due.append((ticket, "listener \(request.listener)"))
-        } else if path == "/certified" {
-            due.append((ticket, request.isCertified(for: "client") ? "client" : ""))
-        } else if path == "/address/reset" {
-            events.add(.received(ticket, text))
-            var state = pollfd(fd: Int32(ticket.slot), events: 0, revents: 0)
-            _ = unsafe poll(&state, 1, Int32(TestSocket.waitMilliseconds))
-            events.add(.message(request.remoteAddress))
-        } else if path == "/address" {
-            due.append((ticket, request.remoteAddress))
-        } else {
-            if logsAll { events.add(.received(ticket, text)) }
-            due.append((ticket, text))
-        }
-    }
-
-    func servesStreams(on listener: Int) -> Bool { true }
-
-    func opened(_ stream: GRPCStream, _ head: GRPCHead) { stream.handler = EchoHandler(stream) }
-
-    func clientLeft(_ ticket: Ticket) { events.add(.left(ticket)) }
-
-    func hostHungUp(_ address: CallAddress) { events.add(.hungUp(port: address.port)) }
-
-    func turnEnded(_ loop: EventLoop) {
-        for (ticket, text) in due { loop.reply(ticket, Self.okHead, text.utf8.span) }
-        due.removeAll(keepingCapacity: true)
-        if let (ticket, start, end) = alarm, loop.monotonicNanoseconds >= end {
-            let elapsed = (loop.monotonicNanoseconds - start) / 1_000_000
-            loop.reply(ticket, Self.okHead, "\(elapsed)".utf8.span)
-            alarm = nil
-        }
-    }
-
-    /// Method, target, X-Mark header and body, so that a test can see what arrived.
-    private func describe(_ request: borrowing Request) -> String {
-        let target = request.withTarget { path, query in "\(text8(path))|\(text8(query))" }
-        let mark = request.withHeader("X-Mark") { value in
-            if let value { text8(value) } else { "-" }
-        }
-        let body = request.withBody { text8($0) }
-        return "\(request.method) \(target) \(mark) \(body)"
-    }
-}
-
-/// Bytes as text, one character each.
-func text8(_ bytes: Span<UInt8>) -> String {
-    var text = ""
-    for index in 0..<bytes.count { text.unicodeScalars.append(Unicode.Scalar(bytes[index])) }
-    return text
 }

@@ -5,7 +5,7 @@ import Testing
 @testable import DiscoveryHTTP
 
 /// Requests that all arrive for the same turn, which has work for a few of them.
-@Suite(.serialized, .onOwnThread) struct TurnBudgetTests {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct TurnBudgetTests {
     private let server: TestServer
     private let sockets: [TestSocket]
 

@@ -8,7 +8,7 @@ import Testing
 private let now = "GET /now HTTP/1.1\r\nHost: h\r\n\r\n"
 
 /// Replies given from within `received` make evhttp read on within the turn.
-@Suite(.serialized, .onOwnThread) struct `Turns of many rounds` {
+@Suite(.serialized, .onOwnThread, .withBothEngines) struct `Turns of many rounds` {
     @Test func `a connection accepted and closed within one turn was counted as closed twice`()
         throws
     {

@@ -2,4 +2,4 @@ import TestSupport
 import Testing
 
 /// Real processes for the main job, for two zones and for each protocol.
-@Suite(.onOwnThread, .sixAtATime) struct SmokeTests {}
+@Suite(.onOwnThread, .sixAtATime, .withBothEngines) struct SmokeTests {}

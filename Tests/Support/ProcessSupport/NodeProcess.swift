@@ -34,7 +34,7 @@ final class NodeProcess {
         ]
         words += identity
         certificate = AlsoOverTLS.isOn ? try TestCertificate("node") : nil
-        let settings = settings + (certificate.map { "\n" + $0.settings } ?? "")
+        let settings = Self.withEngine(settings) + (certificate.map { "\n" + $0.settings } ?? "")
         folder = settings.isEmpty ? nil : try TemporaryFolder()
         if let folder {
             try folder.write("discovery.toml", settings)
@@ -47,9 +47,17 @@ final class NodeProcess {
         if waits { try waitUntilListening() }
     }
 
+    /// The settings with the engine of the present test; see `BothEngines`.
+    private static func withEngine(_ settings: String) -> String {
+        guard BothEngines.isDirect else { return settings }
+        let (table, line) = ("[httpServer]\n", "engine = \"direct\"\n")
+        return settings.contains(table)
+            ? settings.replacing(table, with: table + line) : "httpServer.\(line)\(settings)"
+    }
+
     /// Writes another configuration file, which the node has not read yet.
     func change(settings: String) throws {
-        try folder?.write("discovery.toml", settings)
+        try folder?.write("discovery.toml", Self.withEngine(settings))
     }
 
     /// Makes the node read these settings. Returns what `discovery reload` would print.

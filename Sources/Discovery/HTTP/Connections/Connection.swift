@@ -8,6 +8,8 @@ internal import Glibc
     let clientBits: (high: UInt64, low: UInt64)
     /// Nil unless the client is one of them.
     let proxies: TrustedProxies?
+    /// Nil with the direct engine.
+    private(set) var evhttp: EvhttpConnection?
     /// 0 unless the delegate is to be told when the connection ends.
     private var watchID: UInt32 = 0
     private(set) var state = State.reading
@@ -32,8 +34,11 @@ internal import Glibc
     /// When the last reply was sent, on the steady clock.
     private(set) var lastReply: UInt64 = 0
 
-    init(_ loop: EventLoop, by listener: Listener, from client: SocketAddress) {
-        (self.listener, self.client) = (listener, client)
+    init(
+        _ loop: EventLoop, by listener: Listener, from client: SocketAddress,
+        _ evhttp: EvhttpConnection?
+    ) {
+        (self.listener, self.client, self.evhttp) = (listener, client, evhttp)
         (source, clientBits) = (client.source, client.bits)
         proxies = loop.proxies.flatMap { $0.contains(client) ? $0 : nil }
         number = loop.nextNumber()
@@ -193,7 +198,7 @@ internal import Glibc
 
     private func parse(_ request: Span<UInt8>, _ frames: FrameGuard) {
         replyOptions = frames.head.replyOptions
-        if !loop.parser.parse(request, frames.head, from: self) { return refuse(.malformedTarget) }
+        deliver(request, frames.head)
         if state == .postponed {
             partial = PartialRequest(request, frames, scannedCount: request.count)
         }
@@ -257,12 +262,11 @@ internal import Glibc
         timeLimit = .until(loop.monotonicNanoseconds + UInt64(1_000 + number % 32 * 8) * 1_000_000)
     }
 
-    /// Takes a request that evhttp has parsed, which is valid only during this call.
-    func received(_ request: OpaquePointer, _ message: Request.Message) {
+    /// Takes a request that an engine has parsed, which is valid only during this call.
+    func received(_ parsed: ParsedRequest) {
         let wasPostponed = state == .postponed
         (state, number, delegateCount) = (.answering, loop.nextNumber(), 0)
-        loop.received(
-            unsafe Request(request, message, on: self, wasPostponed: wasPostponed), from: self)
+        loop.received(Request(parsed, on: self, wasPostponed: wasPostponed), from: self)
     }
 
     /// See `Request.watchConnection`.
@@ -354,7 +358,7 @@ internal import Glibc
 
     override func timedOut() { timeoutExpired() }
 
-    /// Answers a bad message in place of evhttp.
+    /// Answers a bad message, which no engine gets to see.
     func refuse(_ violation: Violation) {
         loop.statistics.countRejection(violation)
         if violation.isLimit { LoopLog.limitReached(violation.sentence(loop.limits), by: source) }
@@ -384,6 +388,9 @@ internal import Glibc
         streams.take()?.close()
         loop.closed(self)
         state = .closed
+        // evhttp shuts the socket down, so TLS has to say its last word first.
+        endSession()
+        evhttp.take()?.close()
         release()
         // `turnRequests`, `largeRequests` or `shares` may refer to this connection
         // for a while, so its memory is freed here.

@@ -4,6 +4,15 @@ internal import Glibc
 /// A listening socket: accepts connections, and pauses while descriptors are used up. Loop thread
 /// only.
 @safe final class Listener: Socket {
+    /// What an attempt to accept has found.
+    enum Arrival {
+        /// The client's socket and address, and evhttp's connection unless the engine is direct.
+        case client(Int32, SocketAddress, EvhttpConnection?)
+        case nobody
+        /// Descriptors or memory have run out.
+        case exhausted
+    }
+
     /// Connections that the kernel keeps until they are accepted. It may keep fewer, see
     /// net.core.somaxconn.
     private static let backlog: Int32 = 4096
@@ -93,26 +102,38 @@ internal import Glibc
     override func ready() {
         for _ in 0..<loop.limits.turnAcceptsMax {
             if loop.awaitsBorrowedFile() { return }
-            var (accepted, code): (Int32, Int32) = (-1, 0)
-            let client = unsafe SocketAddress.written {
-                (accepted, code) = unsafe (
-                    accept4(descriptor, $0, $1, O_NONBLOCK | O_CLOEXEC), errno
-                )
-                return accepted
-            }
-            guard let client else {
-                if [EMFILE, ENFILE, ENOMEM, ENOBUFS].contains(code) { pause() }
-                return
-            }
-            if let onAccept {
-                onAccept(accepted, client)
-            } else {
-                loop.accepted(accepted, by: self, from: client)
+            switch accept() {
+            case .nobody: return
+            case .exhausted: return pause()
+            case .client(let accepted, let client, let evhttp):
+                if let onAccept {
+                    onAccept(accepted, client)
+                } else {
+                    loop.accepted(accepted, by: self, from: client, evhttp)
+                }
             }
         }
     }
 
-    /// Descriptors or memory have run out. Without a pause the loop would spin until they are back.
+    private func accept() -> Arrival {
+        let evhttp = onAccept == nil ? loop.evhttp : nil
+        if let evhttp, evhttp.hasRoom { return evhttp.accept(from: self) }
+        var (accepted, code): (Int32, Int32) = (-1, 0)
+        let client = unsafe SocketAddress.written {
+            (accepted, code) = unsafe (accept4(descriptor, $0, $1, O_NONBLOCK | O_CLOEXEC), errno)
+            return accepted
+        }
+        guard let client else { return Self.isExhausted(code) ? .exhausted : .nobody }
+        evhttp?.reportFullShare()
+        return .client(accepted, client, nil)
+    }
+
+    /// Whether this errno of `accept` means that descriptors or memory have run out.
+    static func isExhausted(_ code: Int32) -> Bool {
+        [EMFILE, ENFILE, ENOMEM, ENOBUFS].contains(code)
+    }
+
+    /// Without a pause the loop would spin until descriptors or memory are back.
     private func pause() {
         loop.statistics.pausesWithoutDescriptors += 1
         LoopLog.limitReached("no more files can be opened (ulimit -n)", by: loop.shares.most?.key)

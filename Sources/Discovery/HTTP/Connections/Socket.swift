@@ -115,10 +115,15 @@ internal import Glibc
         shutdown(descriptor, Int32(SHUT_WR))
     }
 
-    /// Closes; what is unsent is lost.
-    func release() {
+    /// Ends the TLS session, in order unless output is cut off.
+    func endSession() {
         if unsent == nil { tls?.end() }
         tls = nil
+    }
+
+    /// Closes; what is unsent is lost.
+    func release() {
+        endSession()
         unsent = nil
         stopWatching()
         if descriptor >= 0 { Glibc.close(descriptor) }

@@ -2,9 +2,12 @@ internal import Synchronization
 
 /// Counts the connections of clients, and closes one when there is one too many.
 extension EventLoop {
-    func accepted(_ descriptor: Int32, by listener: Listener, from client: SocketAddress) {
+    func accepted(
+        _ descriptor: Int32, by listener: Listener, from client: SocketAddress,
+        _ evhttp: EvhttpConnection?
+    ) {
         precondition(descriptor < Ticket.descriptorMax - 2, "descriptor out of a ticket's range")
-        let connection = Connection(self, by: listener, from: client)
+        let connection = Connection(self, by: listener, from: client, evhttp)
         while connections.count <= Int(descriptor) { connections.append(nil) }
         connections[Int(descriptor)] = connection
         statistics.connectionsAccepted += 1

@@ -5,10 +5,12 @@ internal import Glibc
 @safe final class EventBase {
     let pointer: OpaquePointer
 
-    /// nil if descriptors or memory have run out.
-    init?() {
+    /// Without epoll, a change of the watched sockets costs no system call, but each wait takes
+    /// time for every socket. nil if descriptors or memory have run out.
+    init?(usesEpoll: Bool = true) {
         guard let config = unsafe event_config_new() else { return nil }
         defer { unsafe event_config_free(config) }
+        if !usesEpoll { unsafe event_config_avoid_method(config, "epoll") }
         // One thread owns the base, so libevent's locks would be pure overhead.
         unsafe event_config_set_flag(config, Int32(EVENT_BASE_FLAG_NOLOCK.rawValue))
         // A socket may change several times in a turn what it waits for. With this flag that costs

@@ -25,7 +25,8 @@ internal import Glibc
     var readBatch = ReadBatch()
     var replyBatch = ReplyBatch()
     var replyWriter = ReplyWriter()
-    let parser: EvhttpFeeder
+    /// Nil with the direct engine.
+    let evhttp: EvhttpServer?
     private let thread = pthread_self()
 
     var delegate: (any LoopDelegate)?
@@ -85,10 +86,16 @@ internal import Glibc
         index = handle.index
         (limits, proxies) = (configuration.limits, configuration.proxies)
         self.handle = handle
-        guard let base = EventBase(), let parser = EvhttpFeeder(),
-            let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
-        else { throw LoopError("start a loop", "out of memory or file descriptors") }
-        (self.base, self.parser, self.idleTime) = (base, parser, idleTime)
+        let failure = LoopError("start a loop", "out of memory or file descriptors")
+        guard let base = EventBase(), let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
+        else { throw failure }
+        (self.base, self.idleTime) = (base, idleTime)
+        switch configuration.engine {
+        case .direct: evhttp = nil
+        case .evhttp:
+            evhttp = EvhttpServer(on: base, in: group, bytesMax: configuration.evhttpBytesMax)
+            if evhttp == nil { throw failure }
+        }
     }
 
     deinit { unsafe inbox.deallocate() }

@@ -6,6 +6,10 @@ package struct LoopConfiguration: Sendable {
     /// Nil: there are none.
     package var proxies: TrustedProxies?
     package var memory = MemoryBudget(bytesMax: .max)
+    package var engine = HTTPEngine.direct
+    /// The memory for evhttp's connections, besides `memory`. While it is full, new connections
+    /// take the direct engine.
+    package var evhttpBytesMax = Int.max
 
     package init(listeners: [ListenerConfiguration], limits: HTTPLimits = HTTPLimits()) {
         self.listeners = listeners

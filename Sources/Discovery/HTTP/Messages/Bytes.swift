@@ -71,10 +71,13 @@ extension Span<UInt8> {
 
     /// The first line feed in that range.
     @inline(__always)
-    func lineFeed(in range: Range<Int>) -> Int? {
+    func lineFeed(in range: Range<Int>) -> Int? { firstIndex(of: 0x0A, in: range) }
+
+    @inline(__always)
+    func firstIndex(of byte: UInt8, in range: Range<Int>) -> Int? {
         unsafe withUnsafeBufferPointer { bytes in
             guard let start = bytes.baseAddress,
-                let found = unsafe memchr(start + range.lowerBound, 0x0A, range.count)
+                let found = unsafe memchr(start + range.lowerBound, Int32(byte), range.count)
             else { return nil }
             return unsafe UnsafeRawPointer(found) - UnsafeRawPointer(start)
         }
@@ -86,6 +89,10 @@ extension Array<UInt8> {
 
     mutating func append(_ bytes: Span<UInt8>) {
         unsafe bytes.withUnsafeBytes { unsafe append(contentsOf: $0) }
+    }
+
+    mutating func replace(_ range: PartialRangeUpTo<Int>, with bytes: Span<UInt8>) {
+        unsafe bytes.withUnsafeBufferPointer { unsafe replaceSubrange(range, with: $0) }
     }
 }
 

@@ -1,5 +1,4 @@
-/// Follows a chunked body for `FrameGuard`: sizes, ends of chunks, and trailers. evhttp joins the
-/// chunks of a request, and `CallReply` those of a reply.
+/// Follows a chunked body for `FrameGuard`: sizes, ends of chunks, and trailers.
 struct Chunks: Sendable {
     /// The most chunks in a request, with the empty one at the end. evhttp needs some milliseconds
     /// for that many, while all other clients of the loop wait.
@@ -25,16 +24,13 @@ struct Chunks: Sendable {
             _ = try FieldLine(range, of: bytes)
             return .line(.trailer)
         }
-        let (size, _) = try Self.size(range, of: bytes)
+        let size = try Self.size(range, of: bytes)
         if kind == .request, count > Self.countMax { throw .tooManyChunks }
         return size == 0 ? .line(.trailer) : .data(size)
     }
 
-    /// Reads the line before a chunk. Returns also where its digits end: extensions may follow,
-    /// which mean nothing here.
-    static func size(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation)
-        -> (size: Int, end: Int)
-    {
+    /// Reads the line before a chunk. Extensions may follow the size, and mean nothing here.
+    private static func size(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) -> Int {
         var (size, end) = (0, line.lowerBound)
         digits: while end < min(line.upperBound, line.lowerBound + digitsMax) {
             switch bytes[end] {
@@ -49,7 +45,7 @@ struct Chunks: Sendable {
         guard end > line.lowerBound, rest.isEmpty || first.map({ bytes[$0] }) == UInt8(ascii: ";"),
             areExtensionsClosed(rest, of: bytes)
         else { throw .malformedChunkSize }
-        return (size, end)
+        return size
     }
 
     /// A proxy might read on behind a control byte or an open quote.
@@ -63,18 +59,23 @@ struct Chunks: Sendable {
         return !isQuoted
     }
 
-    /// The pieces of a body that `FrameGuard` has let pass, without its extensions and trailers.
-    static func plainPieces(of message: Span<UInt8>, from start: Int) -> [Range<Int>] {
-        var (pieces, start) = ([Range<Int>](), start)
+    /// Where the data of each chunk is, in a body that `FrameGuard` has let pass.
+    static func data(in message: Span<UInt8>, from start: Int) -> [Range<Int>] {
+        var (ranges, start) = ([Range<Int>](), start)
         while let feed = message.lineFeed(in: start..<message.count) {
-            let chunk: (size: Int, end: Int)
-            do { chunk = try size(start..<feed - 1, of: message) } catch { break }
-            pieces += [start..<chunk.end, feed - 1..<feed + 1 + chunk.size]
-            // The line end behind the data, or the one that ends the message.
-            pieces.append(feed - 1..<feed + 1)
-            if chunk.size == 0 { break }
-            start = feed + 3 + chunk.size
+            let count: Int
+            do { count = try size(start..<feed - 1, of: message) } catch { break }
+            if count == 0 { break }
+            ranges.append(feed + 1..<feed + 1 + count)
+            start = feed + 3 + count
         }
-        return pieces
+        return ranges
+    }
+
+    /// The data of all chunks of such a body.
+    static func joined(in message: Span<UInt8>, from start: Int) -> [UInt8] {
+        var body: [UInt8] = []
+        for range in data(in: message, from: start) { body.append(message.extracting(range)) }
+        return body
     }
 }

@@ -61,22 +61,29 @@ struct FieldLine {
         return nil
     }
 
-    /// All headers of a head that has been read before. A tab in a value becomes a space, so that
-    /// `headLines` takes them.
-    static func all(in head: Span<UInt8>) -> [(name: String, value: String)] {
-        func text(_ range: Range<Int>) -> String {
-            String(decoding: range.map { head[$0] == 0x09 ? 0x20 : head[$0] }, as: UTF8.self)
-        }
-        var (headers, start) = ([(name: String, value: String)](), 0)
+    /// Tells where the name and the value of each header are, in a head that has been read before.
+    static func forEach(in head: Span<UInt8>, _ use: (Range<Int>, Range<Int>) -> Void) {
+        var start = 0
         while let feed = head.lineFeed(in: start..<head.count) {
             // The first line and the last do not begin with a token and a colon.
             let colon = start + tokenCount(head.extracting(start..<feed))
             if colon > start, head[colon] == 0x3A {
-                headers.append((text(start..<colon), text(trimmed(colon + 1..<feed - 1, of: head))))
+                use(start..<colon, trimmed(colon + 1..<feed - 1, of: head))
             }
             start = feed + 1
         }
+    }
+
+    /// All headers of a head that has been read before.
+    static func all(in head: Span<UInt8>) -> [(name: String, value: String)] {
+        var headers: [(name: String, value: String)] = []
+        forEach(in: head) { headers.append((text(head.extracting($0)), text(head.extracting($1)))) }
         return headers
+    }
+
+    /// A name or a value as text. A tab becomes a space, so that `headLines` takes the text.
+    static func text(_ bytes: Span<UInt8>) -> String {
+        String(decoding: bytes.indices.map { bytes[$0] == 0x09 ? 0x20 : bytes[$0] }, as: UTF8.self)
     }
 
     /// How many bytes the token at the start has.

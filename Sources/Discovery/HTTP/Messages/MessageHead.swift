@@ -4,12 +4,13 @@ struct MessageHead: Sendable {
     var count = 0
     /// In the first line of a request, how many bytes come before the target.
     private(set) var methodCount = 0
-    /// Where path and query are. Empty for a URL without a path.
-    private(set) var path = 0..<0
+    /// Where path and query are, without a fragment. A URL may have neither.
+    private(set) var target = 0..<0
     /// How many `&` and commas the target has, also as `%2C`. Each may ask for one more thing.
     private(set) var itemCount = 0
     private(set) var fields = FieldIndex()
-    private(set) var isHEAD = false
+    private var fieldCount = 0
+    private(set) var method = Method.other
     /// The status code of a reply; 0 in a request.
     private(set) var status = 0
     private(set) var isHTTP11 = false
@@ -27,8 +28,10 @@ struct MessageHead: Sendable {
 
     // MARK: The first line
 
-    /// Passed on to the delegate, which knows for its 405 which methods a path allows.
-    private static let otherMethods: [StaticString] = ["PUT", "DELETE", "OPTIONS", "PATCH"]
+    /// Besides GET and POST. The delegate knows for its 405 which methods a path allows.
+    private static let otherMethods: [(name: StaticString, method: Method)] = [
+        ("HEAD", .head), ("PUT", .put), ("DELETE", .delete), ("OPTIONS", .other), ("PATCH", .other),
+    ]
 
     /// Reads a line like `GET /discovery/fetch?appid=a HTTP/1.1`.
     mutating func readRequestLine(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {
@@ -36,33 +39,41 @@ struct MessageHead: Sendable {
         guard space > line.lowerBound, space < line.upperBound, bytes[space] == 0x20 else {
             throw .malformedMethod
         }
-        let method = line.lowerBound..<space
-        isHEAD = bytes.has("HEAD", at: method)
-        guard
-            bytes.has("POST", at: method) || bytes.has("GET", at: method) || isHEAD
-                || Self.otherMethods.contains(where: { bytes.has($0, at: method) })
-        else { throw .unknownMethod }
+        method = try Self.method(line.lowerBound..<space, of: bytes)
         let version = max(space, line.upperBound - 9)
         guard bytes.has(" HTTP/1.", at: version..<line.upperBound - 1) else {
             throw .unsupportedVersion
         }
         try readMinorVersion(bytes[line.upperBound - 1])
-        let target = space + 1..<max(space + 1, version)
-        guard let start = Self.startOfPath(in: target, of: bytes) else { throw .malformedTarget }
+        let whole = space + 1..<max(space + 1, version)
+        guard let start = Self.startOfPath(in: whole, of: bytes) else { throw .malformedTarget }
         methodCount = space + 1 - line.lowerBound
-        path = start..<target.upperBound
         var index = bytes.firstControl(from: start, below: UInt8(ascii: "-"))
-        while index < path.upperBound {
+        while index < whole.upperBound, bytes[index] != UInt8(ascii: "#") {
             // The version follows the path, so there are two more bytes.
             let isComma = bytes[index] == 0x2C || bytes.hasAnyCase("%2C", at: index..<index + 3)
             if isComma || bytes[index] == UInt8(ascii: "&") { itemCount += 1 }
             index = bytes.firstControl(from: index + 1, below: UInt8(ascii: "-"))
         }
+        target = start..<min(index, whole.upperBound)
+    }
+
+    @inline(__always)
+    private static func method(_ name: Range<Int>, of bytes: Span<UInt8>) throws(Violation)
+        -> Method
+    {
+        if bytes.has("POST", at: name) { return .post }
+        if bytes.has("GET", at: name) { return .get }
+        for other in otherMethods where bytes.has(other.name, at: name) { return other.method }
+        throw .unknownMethod
     }
 
     /// The size of a request, with 128 bytes added for each item. An item may be two bytes long,
-    /// but answering it takes as long as reading a hundred.
-    func weight(ofRequest byteCount: Int) -> Int { byteCount + 128 * itemCount }
+    /// but answering it takes as long as reading a hundred. So does a header in evhttp, which
+    /// allocates four times for it. Headers beyond the 32 of any ordinary request count too.
+    func weight(ofRequest byteCount: Int) -> Int {
+        byteCount + 128 * (itemCount + max(0, fieldCount - 32))
+    }
 
     /// Reads a line like `HTTP/1.1 200 OK`. Some servers leave out the reason, and the space too.
     mutating func readStatusLine(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {
@@ -127,6 +138,7 @@ struct MessageHead: Sendable {
 
     mutating func readField(_ field: FieldLine, of bytes: Span<UInt8>) throws(Violation) {
         fields.add(field)
+        fieldCount &+= 1
         if bytes.hasAnyCase("host", at: field.name) {
             if hasHost { throw .repeatedHost }
             hasHost = true
@@ -171,6 +183,6 @@ struct MessageHead: Sendable {
         if isHTTP11, !hasHost { throw .missingHost }
         // evhttp would take the chunks for the next request, and so may a proxy with any body
         // (libevent 2.1.12, http.c, evhttp_method_may_have_body).
-        if isHEAD, isChunked || length ?? 0 > 0 { throw .bodyNotAllowed }
+        if method == .head, isChunked || length ?? 0 > 0 { throw .bodyNotAllowed }
     }
 }

@@ -20,18 +20,21 @@ package final class TrustedProxies: Sendable {
 
     func contains(_ address: SocketAddress) -> Bool { rule(address.bits.high, address.bits.low) }
 
+    func client(of request: ParsedRequest) -> Client? {
+        var chain: [UInt8] = []
+        // Some proxies add a line of their own.
+        request.forEachHeader { name, value in
+            guard name.hasAnyCase("X-Forwarded-For", at: name.indices) else { return }
+            chain.append(value)
+            chain.append(UInt8(ascii: ","))
+        }
+        return client(in: chain)
+    }
+
     /// The last address in the chain that is no trusted proxy: a client can write only those before
     /// it. Nil if the proxy itself is the client.
-    func client(in head: Span<UInt8>) -> Client? {
-        var (hops, start) = ([ArraySlice<UInt8>](), 0)
-        // Some proxies add a line of their own.
-        while let value = FieldLine.value(of: "X-Forwarded-For", in: head, from: start),
-            let feed = head.lineFeed(in: value.upperBound..<head.count)
-        {
-            let line = value.map { head[$0] }
-            hops += line.split { $0 == UInt8(ascii: ",") || $0 == 0x20 || $0 == 0x09 }
-            start = feed + 1
-        }
+    func client(in chain: [UInt8]) -> Client? {
+        let hops = chain.split { $0 == UInt8(ascii: ",") || $0 == 0x20 || $0 == 0x09 }
         var last: SocketAddress?
         for hop in hops.suffix(Self.hopsMax).reversed() {
             // A client that cannot be named must not get the rights of the proxy.

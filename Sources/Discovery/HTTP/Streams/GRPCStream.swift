@@ -75,9 +75,7 @@ package final class GRPCStream {
         (self.id, self.server, connection) = (id, server, server.connection)
         let forwarded: TrustedProxies.Client? = connection.proxies.flatMap { proxies in
             let lines = head.fields.filter { $0.name == "x-forwarded-for" }
-                .map { "\($0.name): \($0.value)\r\n" }
-            let text = Array(lines.joined().utf8)
-            return proxies.client(in: text.span)
+            return proxies.client(in: Array(lines.map(\.value).joined(separator: ",").utf8))
         }
         origin = forwarded.map(Origin.forwarded) ?? .connection
         inputDeadline = server.deadline(after: \.bodySecondsMax)

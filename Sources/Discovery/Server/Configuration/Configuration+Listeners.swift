@@ -28,6 +28,10 @@ extension Configuration {
             listeners[listeners.count - 1].takesMessages = true
         }
         var configuration = LoopConfiguration(listeners: listeners, limits: http)
+        configuration.engine = engine
+        // A sixteenth. It comes out of the quarter that the `MemoryBudget` leaves, so that evhttp
+        // takes no memory away from instances and replies.
+        configuration.evhttpBytesMax = memoryMegabytes << 16
         if !trustedProxies.isEmpty {
             configuration.proxies = TrustedProxies { [trustedProxies] high, low in
                 let address = IPAddress(ipv6: UInt128(high) << 64 | UInt128(low))

@@ -24,6 +24,7 @@ struct Configuration: Sendable, Equatable {
     var clusterName = ""
     /// How many event loops share the listening port.
     var loops = 1
+    var engine = HTTPEngine.evhttp
     /// Their `X-Forwarded-For` names the client.
     var trustedProxies: [AddressRange] = []
     /// The configured nodes of this zone. This node may be among them.
@@ -181,6 +182,7 @@ extension Configuration {
         loops = reader.integer(
             "httpServer.loops",
             default: min(max(machine.cores, 1), Self.loopsDefaultMax), in: Self.loopsRange)
+        engine = reader.choice("httpServer.engine", default: engine)
         trustedProxies = reader.addressRanges("httpServer.trusted_proxies", countMax: 256)
         // The Go SDK gives up after 40 s.
         let requestMilliseconds = reader.duration(

@@ -239,6 +239,7 @@ struct Daemon {
             metadata: [
                 "advertise": "\(advertise)", "zone": "\(configuration.identity.zone)",
                 "env": "\(configuration.identity.env)", "loops": "\(configuration.loops)",
+                "engine": "\(configuration.engine.rawValue)",
             ])
         manager.tellReady()
         showLife(context)

@@ -35,7 +35,7 @@ struct NodeServices: Sendable {
             }
             return FileWatcher(FileSet($0, logger: logger, audit: audit))
         }
-        // A quarter is left for what nobody counts: the program, and gaps between allocated blocks.
+        // A quarter is left for the program, for gaps between allocated blocks, and for evhttp.
         memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)
         loops = LoopGroup.makeHandles(count: configuration.loops)
         rates = loops.map { _ in ClientRates(settings: configuration.clients) }

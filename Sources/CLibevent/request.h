@@ -1,0 +1,46 @@
+// Three steps in the life of an evhttp request for which libevent has no function. They use the
+// fields of event2/http_struct.h, whose layout is part of libevent 2.1's binary interface.
+#ifndef CLIBEVENT_REQUEST_H
+#define CLIBEVENT_REQUEST_H
+
+#include <stdlib.h>
+
+#include <event2/buffer.h>
+#include <event2/http.h>
+#include <event2/http_struct.h>
+#include <event2/keyvalq_struct.h>
+
+// Frees all that evhttp has parsed, and keeps the request pending. A held poll then takes the same
+// memory however long its URL and headers were. libevent must allocate with malloc.
+static inline void discovery_request_trim(struct evhttp_request *request) {
+    evhttp_clear_headers(request->input_headers);
+    evbuffer_drain(request->input_buffer, evbuffer_get_length(request->input_buffer));
+    evhttp_uri_free(request->uri_elems);
+    free(request->uri);
+    free(request->host_cache);
+    request->uri_elems = NULL;
+    request->uri = request->host_cache = NULL;
+}
+
+// Composes the reply with the output headers as they are, and then frees them. evhttp would derive
+// a Connection header from the request's headers by rules of its own, so it sees none of those.
+static inline void discovery_request_reply(struct evhttp_request *request, int status,
+                                           const char *reason) {
+    struct evkeyvalq *received = request->input_headers;
+    struct evkeyvalq none = {NULL, &none.tqh_first};
+    request->input_headers = &none;
+    evhttp_send_reply(request, status, reason, NULL);
+    request->input_headers = received;
+    evhttp_clear_headers(request->output_headers);
+}
+
+// Frees a request, with or without a reply, and makes its connection await the next request. The
+// request must be trimmed, and the connection must have no output left.
+static inline void discovery_request_end(struct evhttp_request *request) {
+    // evhttp would close the connection after HTTP/1.0, and send a last chunk after chunks.
+    request->minor = 1;
+    request->chunked = 0;
+    evhttp_send_reply_end(request);
+}
+
+#endif

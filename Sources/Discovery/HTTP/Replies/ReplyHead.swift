@@ -1,0 +1,60 @@
+/// Status and headers of a reply. One head serves any number of replies.
+package final class ReplyHead: Sendable {
+    /// 200...599. With 204 and 304 neither a body nor its type and length are sent.
+    package let status: Int
+    /// Whether the connection is closed after the reply. The reply then says so.
+    package let closes: Bool
+    let reason: String
+    let fields: [(name: String, value: String)]
+    /// Status and fields as they are sent, up to the value of the Date header.
+    let text: [UInt8]
+    let hasBody: Bool
+
+    /// A smaller body fits into a few packets, and is never compressed.
+    package static let gzipBytesMin = 16 * 1024
+    private let isGzipped: Bool
+
+    /// `headers` must not contain Date, Content-Length, Vary or Connection: the engine adds them.
+    /// An empty `contentType` is left out. A control byte in a text is a programming error and
+    /// traps.
+    package init(
+        status: Int, reason: String, contentType: String,
+        headers: [(name: String, value: String)] = [], closes: Bool = false
+    ) {
+        precondition((200...599).contains(status), "a final status is needed, got \(status)")
+        (self.status, self.reason) = (status, reason)
+        (self.closes, isGzipped) = (closes, false)
+        hasBody = status != 204 && status != 304
+        let type = hasBody && !contentType.isEmpty ? [("Content-Type", contentType)] : []
+        fields = type + headers
+        text = headLines("HTTP/1.1 \(status) \(reason)", fields) + "Date: ".utf8
+    }
+
+    /// The same head for a body of `SharedBody.gzipped`.
+    package init(gzipped plain: ReplyHead) {
+        (status, closes, hasBody) = (plain.status, plain.closes, plain.hasBody)
+        (reason, fields) = (plain.reason, plain.fields + [("Content-Encoding", "gzip")])
+        isGzipped = true
+        let headers = "Content-Encoding: gzip\r\nDate: "
+        text = Array(plain.text.dropLast("Date: ".utf8.count)) + headers.utf8
+    }
+
+    /// Whether a reply with a body of this length has a Vary header. A cache must know of the other
+    /// variant, whichever it gets (RFC 9110 12.5.5).
+    func varies(length: Int) -> Bool { hasBody && (isGzipped || length >= Self.gzipBytesMin) }
+}
+
+/// How a request wants to be answered.
+struct ReplyOptions: Equatable {
+    var method = Method.get
+    var isHTTP10 = false
+    var closes = false
+
+    func sendsBody(of head: ReplyHead) -> Bool { head.hasBody && method != .head }
+}
+
+extension MessageHead {
+    var replyOptions: ReplyOptions {
+        ReplyOptions(method: method, isHTTP10: !isHTTP11, closes: !keepsOpen)
+    }
+}
