@@ -25,6 +25,12 @@ static inline int discovery_ssl_configure(SSL_CTX *context, const char *ciphers)
     return SSL_CTX_set_cipher_list(context, ciphers);
 }
 
+// Takes the end of the TCP stream for an orderly end, after which a reply can still be sent. Safe
+// for a server, because each request says where it ends.
+static inline void discovery_ssl_allow_bare_end(SSL *session) {
+    SSL_set_options(session, SSL_OP_IGNORE_UNEXPECTED_EOF);
+}
+
 // Returns 0 if this release of OpenSSL lacks one of the groups.
 static inline int discovery_ssl_set_groups(SSL_CTX *context, const char *groups) {
     return SSL_CTX_set1_groups_list(context, groups);

@@ -1,3 +1,4 @@
+import Dispatch
 import Glibc
 import Synchronization
 import TestSupport
@@ -94,6 +95,18 @@ final class TestServer: Sendable {
     func post(_ ticket: Ticket, _ text: String) {
         let body = SharedBody(Array(text.utf8))
         group.handles[ticket.loop].reply(ticket, ScriptedDelegate.okHead, body)
+    }
+
+    /// Keeps the first loop from its sockets during `work`, so that one turn finds all of it.
+    func whilePaused(_ work: () -> Void) {
+        let (paused, resumed) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+        group.handles[0].perform { _ in
+            paused.signal()
+            resumed.wait()
+        }
+        paused.expectSignal()
+        work()
+        resumed.signal()
     }
 
     /// Has the first loop add the message to `events`.

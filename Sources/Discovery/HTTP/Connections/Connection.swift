@@ -21,16 +21,18 @@ internal import Glibc
     private let client: SocketAddress
     private(set) lazy var remoteAddress = client.host
 
-    private var partial: PartialRequest?
+    private(set) var partial: PartialRequest?
     private(set) var streams: StreamServer?
     /// Bytes that came after the request that is being answered. The frame guard has not seen them.
     private(set) var ahead: [UInt8] = []
     /// Memory that the delegate keeps for the request; see `EventLoop.setDelegateMemory`.
     var delegateCount = 0
     /// Bytes that this connection alone keeps in memory.
-    private var ownCount = 0
+    private(set) var ownCount = 0
     private var drainedCount = 0
     private var isInBatch = false
+    /// Whether the client has closed its sending side behind a write.
+    var isHalfClosed = false
     /// When the last reply was sent, on the steady clock.
     private(set) var lastReply: UInt64 = 0
 
@@ -95,9 +97,7 @@ internal import Glibc
     func read(bytesMax: Int = .max, mayBatch: Bool = false) {
         switch receive(bytesMax: bytesMax) {
         case .nothing: break
-        case .end:
-            if let reason = tls?.refusalOfClient { LoopLog.write(.refusal(of: source), reason) }
-            close(byClient: true)
+        case .end(let isOrderly): inputEnded(isOrderly: isOrderly)
         case .bytes(let count):
             loop.turnWork += count
             let inbox = unsafe loop.inbox
@@ -227,20 +227,6 @@ internal import Glibc
         if drainedCount > loop.limits.lingerBytesMax { close() }
     }
 
-    // MARK: Fair shares
-
-    /// Whether nothing is under way on the connection.
-    var isIdle: Bool { state == .reading ? partial == nil : streams?.isIdle ?? false }
-
-    /// How many requests the loop has taken since the last one of this connection.
-    var age: UInt32 { loop.lastNumber &- number }
-
-    /// Roughly the memory that closing this connection would free.
-    var keptCount: Int {
-        ownCount + (unsent?.sharedCount ?? 0) + (state == .parked ? delegateCount : 0)
-            + (streams?.unsentCount ?? 0)
-    }
-
     /// Updates `ownCount`. Called where the memory may have grown, and at the end, but not for a
     /// request that is answered at once.
     func countOwn() {
@@ -279,12 +265,13 @@ internal import Glibc
     }
 
     /// Holds the request beyond its turn. The socket is still read, so a client that hangs up is
-    /// noticed. One that closes only its sending side counts as gone too.
+    /// noticed; see `inputEnded`.
     func park() {
         state = .parked
         // The idle timer runs on, so waking thousands of polls does not start thousands of timers.
         timeLimit = .idle
         loop.statistics.parked += 1
+        if isHalfClosed { inputEnded(isOrderly: true) }
     }
 
     // MARK: Replying
@@ -347,6 +334,7 @@ internal import Glibc
     }
 
     private func replySent() {
+        if isHalfClosed, ahead.isEmpty || replyOptions.closes { return close(byClient: true) }
         if replyOptions.closes { return close() }
         state = .reading
         wake(when: .readable)

@@ -65,6 +65,11 @@ extension EventLoop {
         return connection
     }
 
-    /// Whether the client of the request has gone; see `Socket.hasHungUp`.
-    package func hasHungUp(_ ticket: Ticket) -> Bool { connection(of: ticket)?.hasHungUp ?? true }
+    /// Ends the request if its client has closed at least its sending side, and returns whether the
+    /// request is over. Makes a system call.
+    package func dropIfHungUp(_ ticket: Ticket) -> Bool {
+        guard let connection = connection(of: ticket) else { return true }
+        if connection.hasHungUp { connection.close(byClient: true) }
+        return connection.state == .closed
+    }
 }

@@ -15,6 +15,7 @@ internal import Glibc
         guard let session = unsafe SSL_new(certificate.context.pointer) else { return nil }
         unsafe self.session = session
         guard unsafe SSL_set_fd(session, descriptor) == 1 else { return nil }
+        unsafe discovery_ssl_allow_bare_end(session)
         unsafe SSL_set_accept_state(session)
     }
 

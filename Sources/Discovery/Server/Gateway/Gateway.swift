@@ -99,7 +99,7 @@ final class Gateway {
         batch.inputs.removeAll { input in
             guard case .requested(let id, let operation) = input else { return false }
             let ticket = Ticket(rawValue: id.rawValue)
-            guard Policy(of: operation).isDroppedAfterStall, loop.hasHungUp(ticket) else {
+            guard Policy(of: operation).isDroppedAfterStall, loop.dropIfHungUp(ticket) else {
                 return false
             }
             audit.end(ticket, .abandoned)

@@ -1,0 +1,40 @@
+import TestSupport
+import Testing
+
+@testable import ProcessSupport
+
+extension SmokeTests {
+    /// Clients that close their sending side behind the request, as `nc -N` does.
+    @Suite(.serialized) struct HalfCloseTests {
+        @Test func `a write that waits for the peers gets its response`() throws {
+            let group = try NodeGroup(["sh001", "sh001"], more: NodeProcess.foreignProtocols)
+            try group.waitUntilMet()
+            let body = #"{"Name":"shop","ID":"shop-1","Port":8080}"#
+            for path in ["register", "maintenance/shop-1?enable=true", "deregister/shop-1"] {
+                let client = try group[0].connect()
+                try client.send(
+                    "PUT /v1/agent/service/\(path) HTTP/1.0\r\n"
+                        + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
+                client.endSending()
+                #expect(try client.remainder().hasPrefix("HTTP/1.0 200 "), "\(path)")
+            }
+        }
+
+        @Test func `a poll is forgotten, although Envoy sends it with POST`() throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try node.register("a").code == 0)
+            func request(_ version: String) -> String {
+                HTTPRequest.post(
+                    "/v3/discovery:endpoints",
+                    #"{"version_info":"\#(version)","resource_names":["demo.app"]}"#,
+                    ["x-envoy-expected-rq-timeout-ms: 30000"])
+            }
+            let client = try node.connect()
+            try client.send(request(try client.exchange(request("")).json["versionInfo"].string))
+            #expect(try node.holds(1))
+            client.endSending()
+            #expect(try client.remainder() == "")
+            #expect(try node.holds(0))
+        }
+    }
+}
