@@ -262,7 +262,7 @@ bench: profiled bench-load
 # Compare the speed of this build with that of the last of RELEASED.
 bench-release: last-released profiled bench-load
 	@# Without the package's optimisations, the release would lose by a tenth for that alone.
-	other=$$($(LAST_RELEASED) profiled) && for scenario in versus paced changes crowd; do \
+	other=$$($(LAST_RELEASED) profiled) && for scenario in versus paced wake changes crowd; do \
 	    bench/.build/release/bench-load $$scenario --other "$$other" || exit; done
 
 # Compare two zones behind slow links with those of the last of RELEASED. Needs root.

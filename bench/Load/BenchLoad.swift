@@ -35,7 +35,9 @@ struct BenchLoad {
         case "versus":
             let machine = Machine(options)
             Console.result(machine.description + "\n\n" + Row.head)
-            for row in try bench.versus() { Console.result(row.markdown) }
+            for row in try bench.withEachEngine({ try $0.versus() }) {
+                Console.result(row.markdown)
+            }
             Console.result("\n" + machine.noise)
             return 0
         case "pulse":
@@ -96,20 +98,20 @@ extension Bench {
         defer { Console.progress("  \(decimal(Double(now() - start) / 1e9, places: 1)) s") }
         switch scenario {
         case .precision: return try precision()
-        case .renew: return try renew()
-        case .paced: return try paced()
-        case .fetch: return try fetch()
-        case .register: return try register()
-        case .park: return try park()
-        case .wake: return try wake()
+        case .renew: return try withEachEngine { try $0.renew() }
+        case .paced: return try withEachEngine { try $0.paced() }
+        case .fetch: return try withEachEngine { try $0.fetch() }
+        case .register: return try withEachEngine { try $0.register() }
+        case .park: return try withEachEngine { try $0.park() }
+        case .wake: return try withEachEngine { try $0.wake() }
         case .scale: return try scale()
         case .loops: return try loops()
-        case .mallocs: return try mallocs()
+        case .mallocs: return try withEachEngine { try $0.mallocs() }
         case .cluster: return try cluster()
         case .crash: return try crash()
         case .checks: return try checks()
         case .deploy: return try deploy()
-        case .crowd: return try crowd()
+        case .crowd: return try withEachEngine { try $0.crowd() }
         case .changes: return try changes()
         case .floods: return try floods()
         case .queue: return try queue()

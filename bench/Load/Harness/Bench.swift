@@ -8,10 +8,10 @@ struct Bench {
         launcher = Launcher(options: options)
     }
 
-    /// Starts the program of `--other`.
+    /// Starts the program of `--other`, with its default engine: a release may have only one.
     var otherLauncher: Launcher {
         var other = launcher
-        other.options.server = options.other
+        (other.options.server, other.options.engine) = (options.other, nil)
         return other
     }
 

@@ -4,8 +4,10 @@ import Glibc
 struct Options {
     var command = "help"
     var server = ""
-    /// The other build in `versus`, `paced`, `changes` and `crowd`.
+    /// The other build in `versus`, `paced`, `wake`, `changes` and `crowd`.
     var other = ""
+    /// Nil: the node's default, and both engines in the scenarios that compare them.
+    var engine: Engine?
     var baseline = ""
     var callCount = ""
     /// Texts that the name of a row must all contain.
@@ -60,7 +62,7 @@ struct Options {
           fetch      fetch, fetchs and polls with news of an app of 20
           register   new instances in apps of 10 and in an app of 10,000
           park       memory and idle CPU of hanging polls; hanging up
-          wake       one change, all waiters answered
+          wake       one change, all waiters answered; against the baseline, or --other PATH
           scale      memory and renew rate with many instances
           loops      pipelined renewals with two loops against one
           mallocs    allocations per request
@@ -94,6 +96,7 @@ struct Options {
 
         flags (default)
           --server PATH       the node (discovery, of the same kind of build)
+          --engine NAME       evhttp or direct (evhttp, and both where rows name the engine)
           --baseline PATH     the yardstick (bench-baseline, next to this program)
           --call-count PATH (libbench-call-count.so, next to this program)
           --only TEXT         skips the comparisons and catalogs whose names lack it; repeatable
@@ -136,6 +139,9 @@ struct Options {
         switch flag {
         case "--server": server = value
         case "--other": other = value
+        case "--engine":
+            engine = Engine(rawValue: value)
+            if engine == nil { throw BenchError("--engine must be evhttp or direct, got \(value)") }
         case "--baseline": baseline = value
         case "--call-count": callCount = value
         case "--only": only.append(value)

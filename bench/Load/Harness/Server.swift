@@ -168,10 +168,12 @@ struct Launcher {
         loops: Int = 1, counter: TemporaryFile? = nil, host: String = "bench",
         seeds: [UInt16] = [], shared: Bool = false, settings: String = "", port: UInt16? = nil
     ) throws -> Server {
+        let engine = options.engine.map { "httpServer.engine = \"\($0.rawValue)\"" } ?? ""
         let configuration = try TemporaryFile(
             Array(
                 """
                 enableprotect = false
+                \(engine)
 
                 [env]
                 region = "sh"

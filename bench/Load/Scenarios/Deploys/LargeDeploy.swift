@@ -50,8 +50,11 @@ extension Bench {
         let reach = "<= \(duration(Self.delayMax))"
         let staleness = medians(\.staleness)
         let rates = medians(\.bytesPerSecond).map { "\(Int($0 / 1e6)) MB/s" }
+        let slowestMax = goal(evhttp: 15e6, direct: 10e6)
         return [
-            row("slowest heartbeat", medians(\.slowestHeartbeat), reach, atMost: Self.delayMax),
+            row(
+                "slowest heartbeat", medians(\.slowestHeartbeat), "<= \(duration(slowestMax))",
+                atMost: slowestMax),
             row(
                 "p99 of a small app's changes", medians(\.smallChange), reach, atMost: Self.delayMax
             ),

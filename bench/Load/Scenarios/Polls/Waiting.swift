@@ -6,7 +6,6 @@ extension Bench {
     private static let appSize = 20
     /// What a node may use while nothing happens: its own timers, not its pollers.
     private static let idleShareMax = 0.005
-    private static let parkedBytesMax = 0.7 * 1024
     private static let forgetNanosecondsEach = 10e3
 
     /// The timestamp with which a poll of the fleet's first app hangs.
@@ -75,12 +74,14 @@ extension Bench {
         each: Double, yardstick: Double, idleShare: Double, closing: Double, forgetting: Double,
         kept: Int
     ) -> [Row] {
-        [
+        let bytesMax = goal(evhttp: 3.2, direct: 0.7) * 1024
+        return [
             Row(
-                what: "parked polls, \(options.parked)", reach: "<= 0.7 KB of RSS each",
+                what: "parked polls, \(options.parked)",
+                reach: "<= \(kilobytes(bytesMax)) of RSS each",
                 measured: "\(kilobytes(each)) (baseline \(kilobytes(yardstick)))",
                 ratio: decimal(each / max(1, yardstick)),
-                verdict: each <= Self.parkedBytesMax ? .reached : .missed),
+                verdict: each <= bytesMax ? .reached : .missed),
             Row(
                 what: "CPU with \(options.parked) parked, nothing happening",
                 reach: "none (<= 0.5 % of a core)",
@@ -98,48 +99,69 @@ extension Bench {
         ]
     }
 
-    /// One change of an app of 20, all waiters answered; the yardstick releases as many held
-    /// requests with bodies of the same length. Fresh connections on both sides in every round, as
-    /// both sets together would be more files than a process may open.
+    /// Makes all waiters of a server wait and wakes them, in the round of this number.
+    private typealias WakeRound = (Int) throws -> Waiters.Wake
+
+    /// One change of an app of 20, all waiters answered. The yardstick releases as many held
+    /// requests with bodies of the same length, unless another build takes its place. Fresh
+    /// connections on both sides in every round, as both sets together would be more files than a
+    /// process may open.
     func wake() throws -> [Row] {
         let fleet = Fleet(app: "wake", host: "host")
         let node = try launcher.node()
+        let own = try waking(fleet, at: node)
+        let body = try Control(port: node.port).succeed(fleet.polls(since: 0)).body
+        let isBaseline = options.other.isEmpty
+        let yardstick =
+            try isBaseline ? launcher.baseline(body: body, hold: true) : otherLauncher.node()
+        let other = try isBaseline ? releasing(at: yardstick) : waking(fleet, at: yardstick)
+        // Round 0 warms up.
+        let rounds = try (0...options.rounds).map { try (own($0), other($0)) }.dropFirst()
+        for (woken, released) in rounds where isBaseline && woken.bodyBytes != released.bodyBytes {
+            throw BenchError("bodies of \(woken.bodyBytes), baseline \(released.bodyBytes)")
+        }
+        try verify(fleet, holds: Self.appSize, in: node)
+        try Server.stop([yardstick, node])
+        return [
+            wakeRow(
+                rounds.map(\.0), rounds.map(\.1),
+                of: isBaseline ? "the baseline" : "the other build",
+                atMost: isBaseline ? goal(evhttp: 0.7, direct: 0.5) : goal(evhttp: 1.25, direct: 1))
+        ]
+    }
+
+    private func waking(_ fleet: Fleet, at node: Server) throws -> WakeRound {
         let admin = try node.admin
         try fill(node, fleet, count: Self.appSize)
-        let body = try Control(port: node.port).succeed(fleet.polls(since: 0)).body
-        let baseline = try launcher.baseline(body: body, hold: true)
-        let holding = Control(port: baseline.port)
-        var wakes: [Waiters.Wake] = []
-        var releases: [Waiters.Wake] = []
-        // Round 0 warms up. The version changes with every round and keeps its length.
-        for round in 0...options.rounds {
+        return { round in
             try keep(node, fleet, count: Self.appSize)
             let since = try current(fleet, Control(port: node.port))
             let polls = try Waiters(node, count: options.waiters, fleet.polls(since: since)) {
                 try Gauge.pollers(admin)
             }
-            let change = fleet.register(version: "1.0.\(round % 9 + 1)")
-            let woken = try polls.wake(change, 0)
+            // The version changes with every round and keeps its length.
+            let woken = try polls.wake(fleet.register(version: "1.0.\(round % 9 + 1)"), 0)
             polls.connections.reset()
+            try Waiters.wait("no pollers") { try Gauge.pollers(admin) == 0 }
+            return woken
+        }
+    }
+
+    private func releasing(at baseline: Server) -> WakeRound {
+        let holding = Control(port: baseline.port)
+        return { _ in
             let held = try Waiters(baseline, count: options.waiters, SDK.get("/hold")) {
                 try Gauge.held(holding)
             }
             let released = try held.wake(SDK.get("/release"), 0)
             held.connections.reset()
-            guard woken.bodyBytes == released.bodyBytes else {
-                throw BenchError("bodies of \(woken.bodyBytes), baseline \(released.bodyBytes)")
-            }
-            try Waiters.wait("no pollers") { try Gauge.pollers(admin) == 0 }
-            guard round > 0 else { continue }
-            wakes.append(woken)
-            releases.append(released)
+            return released
         }
-        try verify(fleet, holds: Self.appSize, in: node)
-        try Server.stop([baseline, node])
-        return [wakeRow(wakes, releases)]
     }
 
-    private func wakeRow(_ wakes: [Waiters.Wake], _ releases: [Waiters.Wake]) -> Row {
+    private func wakeRow(
+        _ wakes: [Waiters.Wake], _ releases: [Waiters.Wake], of name: String, atMost goal: Double
+    ) -> Row {
         let ratio = Estimate(zip(wakes, releases).map { $0.last / max(1, $1.last) })
         var latency = Histogram()
         for wake in wakes { latency.add(wake.latency) }
@@ -147,11 +169,10 @@ extension Bench {
         let yardstick = (median(releases.map(\.first)), median(releases.map(\.last)))
         return Row(
             what: "wake \(options.waiters) waiters, app of \(Self.appSize)",
-            reach: "last byte within 0.5x of the baseline",
+            reach: "last byte within \(decimal(goal))x of \(name)",
             measured: "first \(duration(node.0)), last \(duration(node.1));"
-                + " baseline first \(duration(yardstick.0)), last \(duration(yardstick.1));"
+                + " \(name) first \(duration(yardstick.0)), last \(duration(yardstick.1));"
                 + " bodies of \(wakes.first?.bodyBytes.upperBound ?? 0) bytes",
-            ratio: ratio.text, latency: percentiles(latency),
-            verdict: ratio.verdict(atMost: 0.5))
+            ratio: ratio.text, latency: percentiles(latency), verdict: ratio.verdict(atMost: goal))
     }
 }

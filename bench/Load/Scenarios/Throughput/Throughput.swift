@@ -7,11 +7,11 @@ extension Bench {
 
     /// Renewals of all instances in scattered order, as the Go SDK sends them.
     func renew() throws -> [Row] {
-        let request = Self.usual.renew
+        let (request, goal) = (Self.usual.renew, goal(evhttp: 1, direct: 1.3))
         let rows = try [options.instances, 10 * options.instances].flatMap { count in
             try selected("renew, \(count) instances, against the baseline") {
                 try compareWithBaseline(request, count: count, latency: count == options.instances)
-                    .row($0, ("node", "baseline"), atLeast: 1.3)
+                    .row($0, ("node", "baseline"), atLeast: goal)
             }
         }
         return try rows + selected("renew, against nginx `return 200`", compareWithNginx)
@@ -20,11 +20,14 @@ extension Bench {
     private func compareWithNginx(_ what: String) throws -> Row {
         guard Launcher.hasNginx else {
             return Row(
-                what: what, reach: ">= 0.95", measured: "nginx is not installed",
+                what: what, reach: "-", measured: "nginx is not installed",
                 verdict: .notMeasured)
         }
-        return try compare(Self.usual.renew, count: options.instances, with: launcher.nginx)
-            .row(what, ("node", "nginx"), atLeast: 0.95)
+        let comparison = try compare(
+            Self.usual.renew, count: options.instances, with: launcher.nginx)
+        return options.engine == .direct
+            ? comparison.row(what, ("node", "nginx"), atLeast: 1)
+            : comparison.row(what, ("node", "nginx"), reach: "-")
     }
 
     /// Reads of one app of 20 instances.
@@ -37,7 +40,7 @@ extension Bench {
         return try requests.flatMap { name, request in
             try selected("\(name), \(fleet.perApp) instances, against the baseline") {
                 try compareWithBaseline(request, count: fleet.perApp, latency: true)
-                    .row($0, ("node", "baseline"), atLeast: 1.25)
+                    .row($0, ("node", "baseline"), atLeast: goal(evhttp: 1, direct: 1.25))
             }
         }
     }

@@ -1,0 +1,24 @@
+/// A value of the node's `httpServer.engine`.
+enum Engine: String, CaseIterable {
+    case evhttp, direct
+}
+
+extension Bench {
+    /// The rows that `measure` makes with each engine, or only with that of `--engine`.
+    func withEachEngine(_ measure: (Bench) throws -> [Row]) rethrows -> [Row] {
+        try (options.engine.map { [$0] } ?? Engine.allCases).flatMap { engine in
+            var chosen = options
+            chosen.engine = engine
+            return try measure(Bench(chosen)).map { row in
+                var row = row
+                row.what = "\(engine.rawValue): \(row.what)"
+                return row
+            }
+        }
+    }
+
+    /// The goal for the engine under test.
+    func goal(evhttp: Double, direct: Double) -> Double {
+        options.engine == .direct ? direct : evhttp
+    }
+}
