@@ -123,10 +123,10 @@ extension SideBySideTests {
             guard manager.receive().hasPrefix("READY=1") else { return false }
             child.send(SIGHUP)
             let link = folder.path(of: "reload")
-            return withExtendedLifetime((folder, child)) {
-                eventually {
-                    (try? FileManager.default.destinationOfSymbolicLink(atPath: link)) == "ok"
-                }
+            defer { withExtendedLifetime((folder, child)) {} }
+            return try eventually {
+                try FileManager.default.contentsOfDirectory(atPath: folder.path).contains("reload")
+                    && FileManager.default.destinationOfSymbolicLink(atPath: link) == "ok"
             }
         }
 
