@@ -47,11 +47,13 @@ class Node:
         self.settings = launcher.folder / f"{name}.toml"
         zone, ip = zone_of(name), ip_of(name)
         others = [f"zones.{each} = {json.dumps(addresses(each))}" for each in ZONES if each != zone]
+        # One node of each zone has the other engine, which a released program may lack.
+        engine = ', engine = "direct"' if name.endswith("2") and program == launcher.program else ""
         self.settings.write_text("\n".join([
             f"nodes = {json.dumps(addresses(zone))}",
             *others,
             f'env = {{ zone = "{zone}", host = "{name}", DeployEnv = "{ENV}" }}',
-            f'httpServer = {{ addr = "0.0.0.0:{NODE_PORT}", loops = 1 }}',
+            f'httpServer = {{ addr = "0.0.0.0:{NODE_PORT}", loops = 1{engine} }}',
             f'cluster.advertise = "{ip}:{NODE_PORT}"',
             'cluster.name = "chaos"',
             f'store.folder = "{self.disk}/store"',
