@@ -26,16 +26,15 @@ internal import Glibc
     private var request: PendingRequest?
     /// Whether `request` still awaits its reply.
     private(set) var isPending = false
-    /// evhttp has refused a message, and parses nothing more.
-    private var hasFailed = false
+    /// False once evhttp has refused a message, or its connection is freed.
+    private var canParse = true
 
-    /// Takes over a connection that evhttp has just accepted. Nil if evhttp has given it up for
-    /// lack of memory.
-    init?(owning buffers: Buffers, of server: EvhttpServer) {
+    /// Takes over a connection that evhttp has just accepted.
+    init(owning buffers: Buffers, of server: EvhttpServer) {
         // evhttp has made its connection the context of the buffers' callbacks.
         var context: UnsafeMutableRawPointer?
         unsafe bufferevent_getcb(buffers, nil, nil, nil, &context)
-        guard let connection = OpaquePointer(context) else { return nil }
+        guard let connection = OpaquePointer(context) else { preconditionFailure("out of memory") }
         self.server = server
         unsafe (self.buffers, self.connection) = (buffers, connection)
         server.count(connections: 1)
@@ -63,7 +62,7 @@ internal import Glibc
     /// Also called if evhttp closes by itself, for lack of memory. Then there is no `request`.
     fileprivate func closed() {
         unsafe connection = nil
-        (isPending, hasFailed) = (false, true)
+        (isPending, canParse) = (false, false)
     }
 
     deinit {
@@ -81,7 +80,7 @@ internal import Glibc
     func parse(_ message: Span<UInt8>, _ head: MessageHead) -> ParsedRequest? {
         if let former = unsafe request.take() { unsafe discovery_request_end(former) }
         isPending = false
-        if hasFailed { return nil }
+        guard canParse else { return nil }
         if let plain = head.plainForm(of: message) { feed(plain.span) } else { feed(message) }
         guard let parsed = unsafe server.parsed.take() else {
             fail()
@@ -89,7 +88,7 @@ internal import Glibc
         }
         unsafe request = parsed
         isPending = true
-        return unsafe ParsedRequest(parsed)
+        return unsafe ParsedRequest(parsed, index: head.fields)
     }
 
     private func feed(_ message: Span<UInt8>) {
@@ -98,7 +97,7 @@ internal import Glibc
     }
 
     private func fail() {
-        hasFailed = true
+        canParse = false
         if unsafe connection == nil { return }
         unsafe evbuffer_drain(bufferevent_get_input(buffers), .max)
         unsafe evbuffer_drain(bufferevent_get_output(buffers), .max)

@@ -82,11 +82,9 @@ internal import Synchronization
         unsafe evconnlistener_disable(acceptor)
         if unsafe event_base_got_break(acceptingBase.pointer) != 0 { return .exhausted }
         guard let buffers = unsafe accepting.buffers else { return .nobody }
+        let connection = unsafe EvhttpConnection(owning: buffers, of: self)
         let descriptor = unsafe bufferevent_getfd(buffers)
         unsafe bufferevent_setfd(buffers, -1)
-        guard let connection = unsafe EvhttpConnection(owning: buffers, of: self) else {
-            return .exhausted
-        }
         return .client(descriptor, connection.client, connection)
     }
 

@@ -1,8 +1,8 @@
 /// What accepts connections, parses requests and composes replies for HTTP/1.
 ///
 /// Sockets, TLS, the `FrameGuard` and all limits are the same for both engines, and so are the
-/// bytes that a client gets. The engines part in three places: `Listener.accept`,
-/// `Connection.deliver` and `ReplyWriter.send`.
+/// bytes that a client gets. The engines part in four places: `Listener.accept`,
+/// `Connection.deliver`, `ReplyWriter.send` and `Connection.close`.
 package enum HTTPEngine: String, CaseIterable, Sendable {
     /// libevent's HTTP server; see `EvhttpServer` and `EvhttpConnection`.
     case evhttp

@@ -7,7 +7,7 @@ internal import Glibc
     typealias Bytes = UnsafeBufferPointer<UInt8>
 
     @safe private enum Headers {
-        case inHead(Bytes, FieldIndex)
+        case inHead(Bytes)
         case inList(UnsafeMutablePointer<evkeyvalq>)
     }
 
@@ -17,6 +17,8 @@ internal import Glibc
     /// Chunks are joined.
     let body: Bytes
     private let headers: Headers
+    /// Most searches are for a header that is not there, and evhttp compares names byte by byte.
+    private let index: FieldIndex
 
     var engine: HTTPEngine { if case .inList = headers { .evhttp } else { .direct } }
 
@@ -38,7 +40,8 @@ internal import Glibc
                     unsafe ParsedRequest(
                         method: head.method, path: path.isEmpty ? root : path,
                         query: Bytes(rebasing: bytes[query]), body: body,
-                        headers: .inHead(Bytes(rebasing: bytes[..<head.count]), head.fields)))
+                        headers: .inHead(Bytes(rebasing: bytes[..<head.count])), index: head.fields)
+                )
             }
             guard let joined else {
                 return unsafe lend(body: Bytes(rebasing: bytes[head.count...]))
@@ -57,12 +60,11 @@ internal import Glibc
     /// The value of the first header of that name, without the white space around it.
     @inline(__always)
     func header(_ name: StaticString) -> Bytes? {
+        guard let start = index.start(of: name) else { return nil }
         switch headers {
-        case .inHead(let head, let index):
-            guard let start = index.start(of: name),
-                let range = unsafe FieldLine.value(of: name, in: head.span, from: start)
-            else { return nil }
-            return unsafe Bytes(rebasing: head[range])
+        case .inHead(let head):
+            let range = unsafe FieldLine.value(of: name, in: head.span, from: start)
+            return unsafe range.map { unsafe Bytes(rebasing: head[$0]) }
         case .inList(let list):
             let key = unsafe UnsafeRawPointer(name.utf8Start).assumingMemoryBound(to: CChar.self)
             return unsafe evhttp_find_header(list, key).map { unsafe Bytes(terminated: $0) }
@@ -72,7 +74,7 @@ internal import Glibc
     /// Lends the name and the value of each header, in their order.
     func forEachHeader(_ use: (_ name: Span<UInt8>, _ value: Span<UInt8>) -> Void) {
         switch headers {
-        case .inHead(let head, _):
+        case .inHead(let head):
             let bytes = unsafe head.span
             FieldLine.forEach(in: bytes) { use(bytes.extracting($0), bytes.extracting($1)) }
         case .inList(let list):
@@ -91,7 +93,8 @@ internal import Glibc
 // MARK: The evhttp engine
 
 extension ParsedRequest {
-    init(_ request: EvhttpConnection.PendingRequest) {
+    init(_ request: EvhttpConnection.PendingRequest, index: FieldIndex) {
+        self.index = index
         method =
             switch unsafe evhttp_request_get_command(request) {
             case EVHTTP_REQ_GET: .get

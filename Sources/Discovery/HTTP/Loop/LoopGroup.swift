@@ -91,7 +91,7 @@ final class GroupState: Sendable {
     /// The open connections of all loops. The loops share one limit, because the kernel spreads new
     /// connections without regard to which loop has room.
     let connectionCount = Atomic(0)
-    /// The connections that evhttp keeps, and whether the log knows that they have filled its share.
+    /// The connections that evhttp keeps, and whether the log has said that its share is full.
     let evhttpCount = Atomic(0)
     let hasReportedEvhttpShare = Atomic(false)
     /// See `EventLoop.spareFiles`.

@@ -49,7 +49,7 @@ struct ReplyWriter {
                 return send(head, small.span, to: client)
             }
             evhttp.reply(head, options, date: date, length: body.count, body: Span()) {
-                write(composed: $0, before: body, count: count, hasBody: isLast)
+                write(composed: $0, before: body, count: count, isCopied: isLast)
             }
         } else if !isLast {
             write(head, options, length: body.count, room: count) { $0.write(body, first: count) }
@@ -61,11 +61,11 @@ struct ReplyWriter {
     /// Forgets the last reply: its body must not be kept alive, and its date grows old.
     mutating func turnEnded() { last = nil }
 
-    /// Puts evhttp's head before `count` bytes of a body. `hasBody`: `bytes` ends with them already.
+    /// Puts evhttp's head before `count` bytes of a body. `isCopied`: `bytes` ends with them.
     private mutating func write(
-        composed head: Span<UInt8>, before body: SharedBody, count: Int, hasBody: Bool
+        composed head: Span<UInt8>, before body: SharedBody, count: Int, isCopied: Bool
     ) {
-        if hasBody { return bytes.replace(..<(bytes.count - count), with: head) }
+        if isCopied { return bytes.replace(..<(bytes.count - count), with: head) }
         bytes.removeAll(keepingCapacity: true)
         bytes.append(addingCapacity: head.count + count) { out in
             out.write(head)
