@@ -9,10 +9,21 @@ private func post(_ path: String, _ body: String = "ab") -> String {
 
 @Suite(.serialized, .onOwnThread, .alsoOverTLS, .withBothEngines)
 struct `A client that closes its sending side` {
+    private static let refusal =
+        "503 Service Unavailable: "
+        + "the request had to wait, and its client has closed its sending side meanwhile"
+
     /// Returns when the loop has read the end of the client's bytes.
     private func closeSending(of socket: TestSocket, at server: TestServer) {
         socket.closeSending()
-        #expect(server.events.next() == .message("asked whether it is a write"))
+        let hasRead = eventually {
+            server.group.handles[0].perform { [events = server.events] loop in
+                let isEnded = loop.connections.contains { $0?.isEndedByClient == true }
+                events.add(.message(isEnded ? "ended" : "open"))
+            }
+            return server.events.next() == .message("ended")
+        }
+        #expect(hasRead)
     }
 
     @Test func `gets the reply to a held write, and then the connection ends`() throws {
@@ -49,34 +60,36 @@ struct `A client that closes its sending side` {
         #expect(server.statistics { $0.connectionsOpen == 0 }.connectionsOpen == 0)
     }
 
-    @Test func `gets the reply to a postponed write`() throws {
+    @Test func `learns that its postponed write is not carried out`() throws {
         let server = try TestServer()
         let socket = server.connect()
         socket.send(post("/postpone"))
         socket.closeSending()
-        #expect(socket.receiveAll().hasSuffix("post /postpone| - ab"))
+        #expect(socket.receiveReply()?.body == Self.refusal)
+        #expect(socket.receiveAll() == "")
     }
 
-    @Test func `gets the reply to a large write that waits in line`() throws {
+    @Test func `has a large write carried out at once, or learns that it is not`() throws {
         var limits = HTTPLimits()
         limits.turnBytesMax = 1
         let server = try TestServer(limits)
         let body = String(repeating: "x", count: 2 * limits.smallBytesMax)
         let sockets = (0..<20).map { _ in server.connect() }
+        #expect(sockets.allSatisfy { $0.sendAndReceive(post("/"))?.status == 200 })
         server.whilePaused {
             for socket in sockets {
                 socket.send(post("/", body))
                 socket.closeSending()
             }
         }
-        for socket in sockets { #expect(socket.receiveReply()?.body == "post /| - \(body)") }
+        let replies = Set(sockets.map { $0.receiveReply()?.body })
+        #expect(replies == ["post /| - \(body)", Self.refusal])
     }
 
-    @Test(arguments: ["/park", "/postpone/park"])
-    func `loses a poll, whatever its method`(path: String) throws {
+    @Test func `loses a poll, whatever its method`() throws {
         let server = try TestServer()
         let socket = server.connect()
-        socket.send(post(path))
+        socket.send(post("/park"))
         socket.closeSending()
         let ticket = try #require(server.events.nextTicket())
         #expect(server.events.next() == .left(ticket))

@@ -15,7 +15,6 @@ final class ScriptedDelegate: LoopDelegate {
     private let loop: EventLoop
     private let events: EventLog
     private var due: [(ticket: Ticket, text: String)] = []
-    private var writes: Set<Ticket> = []
     private var big: SharedBody?
     private var shared: [Int: SharedBody] = [:]
     private var alarm: (ticket: Ticket, start: UInt64, end: UInt64)?
@@ -37,8 +36,8 @@ final class ScriptedDelegate: LoopDelegate {
         let path = request.withTarget { path, _ in text8(path) }
         if path.hasPrefix("/postpone"), !request.wasPostponed {
             loop.postpone(ticket)
-        } else if path.hasPrefix("/park") || path == "/postpone/park" {
-            if path == "/park/write" { writes.insert(ticket) }
+        } else if path.hasPrefix("/park") {
+            if path == "/park/write" { request.markAsWrite() }
             events.add(.received(ticket, text))
         } else if path.hasPrefix("/now") {
             loop.reply(ticket, Self.okHead, text.utf8.span)
@@ -99,11 +98,6 @@ final class ScriptedDelegate: LoopDelegate {
     func servesStreams(on listener: Int) -> Bool { true }
 
     func opened(_ stream: GRPCStream, _ head: GRPCHead) { stream.handler = EchoHandler(stream) }
-
-    func isWrite(_ ticket: Ticket) -> Bool {
-        if writes.contains(ticket) { events.add(.message("asked whether it is a write")) }
-        return writes.contains(ticket)
-    }
 
     func clientLeft(_ ticket: Ticket) { events.add(.left(ticket)) }
 

@@ -20,6 +20,30 @@ extension SmokeTests {
             }
         }
 
+        @Test func `a reload gets its result`() throws {
+            let node = try NodeProcess("[log]")
+            let client = try HTTPClient(port: node.adminPort)
+            try client.send(HTTPRequest.post("/reload", ""))
+            client.endSending()
+            #expect(try client.remainder().hasPrefix("HTTP/1.1 200 "))
+        }
+
+        /// The provider may have died, or have deregistered on another connection.
+        @Test func `a registration that the rate limit delays is refused, and never listed`() throws
+        {
+            let node = try NodeProcess(
+                "[limits]\nclient_mode = \"enforce\"\nclient_requests_per_second = 1\n")
+            let clients = try (0..<30).map { index in
+                let client = try node.connect()
+                try client.send(HTTPRequest.post("/discovery/register", Form.register("h\(index)")))
+                client.endSending()
+                return client
+            }
+            let statuses = try clients.map { try $0.reply().status }
+            #expect(Set(statuses) == [200, 503])
+            #expect(try node.hostnames().count == statuses.count { $0 == 200 })
+        }
+
         @Test func `a poll is forgotten, although Envoy sends it with POST`() throws {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try node.register("a").code == 0)

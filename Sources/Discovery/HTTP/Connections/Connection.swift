@@ -29,10 +29,12 @@ internal import Glibc
     var delegateCount = 0
     /// Bytes that this connection alone keeps in memory.
     private(set) var ownCount = 0
-    private var drainedCount = 0
+    private var drainedCount: Int32 = 0
     private var isInBatch = false
-    /// Whether the client has closed its sending side behind a write.
-    var isHalfClosed = false
+    /// See `Request.markAsWrite`.
+    var isWrite = false
+    /// Whether the client has closed or reset the connection, or only its sending side.
+    var isEndedByClient = false
     /// When the last reply was sent, on the steady clock.
     private(set) var lastReply: UInt64 = 0
 
@@ -223,7 +225,7 @@ internal import Glibc
     }
 
     private func drop(_ count: Int) {
-        drainedCount += count
+        drainedCount += Int32(count)
         if drainedCount > loop.limits.lingerBytesMax { close() }
     }
 
@@ -251,7 +253,7 @@ internal import Glibc
     /// Takes a request that an engine has parsed, which is valid only during this call.
     func received(_ parsed: ParsedRequest) {
         let wasPostponed = state == .postponed
-        (state, number, delegateCount) = (.answering, loop.nextNumber(), 0)
+        (state, number, delegateCount, isWrite) = (.answering, loop.nextNumber(), 0, false)
         loop.received(Request(parsed, on: self, wasPostponed: wasPostponed), from: self)
     }
 
@@ -271,7 +273,6 @@ internal import Glibc
         // The idle timer runs on, so waking thousands of polls does not start thousands of timers.
         timeLimit = .idle
         loop.statistics.parked += 1
-        if isHalfClosed { inputEnded(isOrderly: true) }
     }
 
     // MARK: Replying
@@ -334,12 +335,12 @@ internal import Glibc
     }
 
     private func replySent() {
-        if isHalfClosed, ahead.isEmpty || replyOptions.closes { return close(byClient: true) }
         if replyOptions.closes { return close() }
         state = .reading
         wake(when: .readable)
         (timeLimit, lastReply) = (.idle, loop.monotonicNanoseconds)
-        if !ahead.isEmpty { wakeSoon() }
+        // TLS may end without the socket, which then never becomes readable again.
+        if !ahead.isEmpty || isEndedByClient { wakeSoon() }
     }
 
     // MARK: Ends
@@ -369,7 +370,7 @@ internal import Glibc
         if state == .parked { loop.statistics.parked -= 1 }
         if isAsked { tellDelegate() }
         if watchID != 0 {
-            loop.later { [loop, watchID] in
+            loop.later { [loop, watchID, byClient = byClient || isEndedByClient] in
                 loop.delegate?.connectionEnded(watchID, byClient: byClient)
             }
         }

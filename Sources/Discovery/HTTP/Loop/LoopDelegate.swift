@@ -19,10 +19,6 @@ package protocol LoopDelegate: AnyObject {
     /// A client has begun a gRPC call. Give the stream a handler, or finish it.
     func opened(_ stream: GRPCStream, _ head: GRPCHead)
 
-    /// Whether an unanswered request is a write, which is answered even though its client has
-    /// closed its sending side. By default none is.
-    func isWrite(_ ticket: Ticket) -> Bool
-
     /// The client of an unanswered request hung up, or the loop had to answer the request itself.
     /// The ticket is stale already: replying to it does nothing.
     func clientLeft(_ ticket: Ticket)
@@ -42,7 +38,6 @@ package protocol LoopDelegate: AnyObject {
 extension LoopDelegate {
     package func servesStreams(on listener: Int) -> Bool { false }
     package func turnsAway(_ source: SourceAddress) -> Bool { false }
-    package func isWrite(_ ticket: Ticket) -> Bool { false }
     package func opened(_ stream: GRPCStream, _ head: GRPCHead) {}
     package func connectionEnded(_ id: UInt32, byClient: Bool) {}
     package func received(_ message: Span<UInt8>, from sender: MessageSender) {}

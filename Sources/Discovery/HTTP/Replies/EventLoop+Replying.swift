@@ -65,11 +65,11 @@ extension EventLoop {
         return connection
     }
 
-    /// Ends the request if its client has closed at least its sending side, and returns whether the
-    /// request is over. Makes a system call.
+    /// Ends a write that has not begun if its client has closed at least its sending side. Nothing
+    /// else would end it then. Returns whether the request is over. Makes a system call.
     package func dropIfHungUp(_ ticket: Ticket) -> Bool {
         guard let connection = connection(of: ticket) else { return true }
-        if connection.hasHungUp { connection.close(byClient: true) }
+        if connection.hasHungUp { connection.dropLateWrite() }
         return connection.state == .closed
     }
 }

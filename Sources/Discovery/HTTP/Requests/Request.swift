@@ -81,6 +81,9 @@ package enum Method: String, Sendable {
         forwarded?.address.bits ?? connection.clientBits
     }
 
+    /// Keeps the request until its reply, even if the client closes its sending side.
+    package func markAsWrite() { connection.isWrite = true }
+
     /// Asks for `LoopDelegate.connectionEnded`, and returns the number that it will be called with:
     /// never 0, the same for all requests of the connection, and used again only after 16 million
     /// other connections of the loop.

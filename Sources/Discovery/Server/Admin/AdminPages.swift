@@ -79,6 +79,7 @@ struct AdminPages: Sendable {
     func answer(_ request: borrowing Request, _ peers: PeerGuard, on loop: EventLoop) {
         if request.method == .post, request.withTarget({ path, _ in path.holds("/reload") }) {
             if request.withHeader("Origin", { $0 == nil }) {
+                request.markAsWrite()
                 return reload(request.ticket, loop.handle)
             }
             // No page has a button for this, so a browser that sends it was led astray.

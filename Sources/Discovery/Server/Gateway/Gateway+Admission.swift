@@ -109,7 +109,7 @@ extension Gateway {
         }
         if policy.access == .replication { entered.acceptsGzip = request.acceptsGzip }
         if policy.access == .write {
-            entered.isWrite = true
+            request.markAsWrite()
             operation.attach(Channel(id: request.watchConnection(), source: request.clientBits))
         }
         batch.inputs.append(.requested(RequestID(request.ticket.rawValue), operation))

@@ -15,7 +15,6 @@ struct PendingRequest {
     var waitStart: UInt64?
     var acceptsGzip = false
     var logsRefusal = false
-    var isWrite = false
     var sequel: Sequel?
 }
 
@@ -34,12 +33,6 @@ struct PendingRequests {
         let slot = request.ticket.slot
         while slots.count <= slot { slots.append(nil) }
         slots[slot] = request
-    }
-
-    /// False if the request is over.
-    func isWrite(_ ticket: Ticket) -> Bool {
-        guard ticket.slot < slots.count, let request = slots[ticket.slot] else { return false }
-        return request.ticket == ticket && request.isWrite
     }
 
     /// Nil if the request is over.

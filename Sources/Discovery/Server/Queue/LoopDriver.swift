@@ -62,8 +62,6 @@ final class LoopDriver: LoopDelegate {
 
     func opened(_ stream: GRPCStream, _ head: GRPCHead) { streams.open(stream, head) }
 
-    func isWrite(_ ticket: Ticket) -> Bool { gateway.pending.isWrite(ticket) }
-
     func clientLeft(_ ticket: Ticket) {
         gateway.clientLeft(ticket)
         turn.batch.inputs.append(.clientLeft(RequestID(ticket.rawValue)))
