@@ -48,6 +48,9 @@ import Testing
             "httpServer.timeout = 40",
             found("40", for: "httpServer.timeout", allowed: "\(duration), from 1s to 1h")),
         Case(
+            "httpServer.engine = \"nginx\"",
+            found("\"nginx\"", for: "httpServer.engine", allowed: "\"evhttp\" or \"direct\"")),
+        Case(
             "httpServer.loops = 0",
             found("0", for: "httpServer.loops", allowed: "a whole number from 1 to 64")),
         Case(
