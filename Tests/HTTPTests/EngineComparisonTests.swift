@@ -39,7 +39,8 @@ private struct Conversations {
         lines.append(pick(["Host: h", "host:h:80", "Host: [::1]:", "Host:"]))
         for _ in 0..<pick([0, 0, 1, 3]) { lines.append(pick(Self.headers)) }
         if version == "1.0", pick([true, false]) { lines.append("Connection: keep-alive") }
-        let data = String(repeating: "x\u{0}\r\n", count: pick([0, 1, 1, 400]))
+        // A conversation fits into one TLS record, so no server closes with unread bytes.
+        let data = String(repeating: "x\u{0}\r\n", count: pick([0, 1, 1, 260]))
         let count = data.unicodeScalars.count
         var body = ""
         if method != "HEAD", version == "1.1", pick([true, false, false]) {
@@ -66,7 +67,8 @@ private struct Conversations {
         var wholeCount = 0
         // Each connection takes a port for a minute.
         for round in FuzzBudget(rounds: 1500).prefix(5_000) {
-            let bytes = conversations.next()
+            let bytes = conversations.next() + Self.lastRequest
+            if endsWithinMessage(bytes) { continue }
             let seen = servers.map { transcript(of: bytes, at: $0) }
             try #require(seen[0] == seen[1], "HTTP_FUZZ_SEED=\(seed) round \(round)")
             if seen[0].hasSuffix(Self.stillOpen) { wholeCount += 1 }
@@ -76,12 +78,28 @@ private struct Conversations {
 
     private static let stillOpen = "the configured engine"
 
-    /// All that comes back until the server closes, without dates. A last request asks for the
-    /// engine. Its reply shows that the connection is open, and that evhttp has refused nothing.
+    /// Its reply shows that the connection was still open, and that evhttp has refused nothing.
+    private static let lastRequest = latin(
+        "GET /engine HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
+
+    /// Whether a server would wait for more bytes.
+    private func endsWithinMessage(_ bytes: [UInt8]) -> Bool {
+        var end = 0
+        while end < bytes.count {
+            end += bytes.span.extracting(end...).lineEndCount
+            var frames = FrameGuard(
+                .request, headBytesMax: HTTPLimits().headBytesMax,
+                bodyBytesMax: HTTPLimits().bodyBytesMax)
+            do { try frames.scan(bytes.span, &end) } catch { return false }
+            if frames.part != .end { return true }
+        }
+        return false
+    }
+
+    /// All that comes back until the server closes, without dates.
     private func transcript(of bytes: [UInt8], at server: TestServer) -> String {
         let socket = server.connect()
-        socket.send(bytes + latin("GET /engine HTTP/1.1\r\nHost: h\r\n\r\n"))
-        socket.closeSending()
+        socket.send(bytes)
         let lines = socket.receiveAll().split(separator: "\r\n", omittingEmptySubsequences: false)
         var text = lines.map { $0.hasPrefix("Date: ") ? "Date" : $0 }.joined(separator: "\r\n")
         let name = server.engine.rawValue
