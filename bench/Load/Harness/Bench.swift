@@ -1,12 +1,10 @@
 /// What all scenarios share: starting servers, and filling and checking a node.
 struct Bench {
-    let options: Options
-    let launcher: Launcher
+    var launcher: Launcher
 
-    init(_ options: Options) {
-        self.options = options
-        launcher = Launcher(options: options)
-    }
+    init(_ options: Options) { launcher = Launcher(options: options) }
+
+    var options: Options { launcher.options }
 
     /// Starts the program of `--other`, with its default engine: a release may have only one.
     var otherLauncher: Launcher {

@@ -7,9 +7,10 @@ extension Bench {
     /// The rows that `measure` makes with each engine, or only with that of `--engine`.
     func withEachEngine(_ measure: (Bench) throws -> [Row]) rethrows -> [Row] {
         try (options.engine.map { [$0] } ?? Engine.allCases).flatMap { engine in
-            var chosen = options
-            chosen.engine = engine
-            return try measure(Bench(chosen)).map { row in
+            // A copy, because a new launcher would find only the core that the generator is on.
+            var chosen = self
+            chosen.launcher.options.engine = engine
+            return try measure(chosen).map { row in
                 var row = row
                 row.what = "\(engine.rawValue): \(row.what)"
                 return row

@@ -41,7 +41,7 @@ struct Options {
     /// The length of `soak`.
     var minutes = 30
     /// Time limit of the whole run.
-    var limitSeconds = 2_400
+    var limitSeconds = 3_600
     /// A million instances in `scale`, and three runs of each deploy.
     var full = false
     /// Only the answers count, not the speed.
@@ -110,7 +110,7 @@ struct Options {
           --full              a million of them, and three runs of each deploy
           --minutes N         of soak (30)
           --port N            of pulse, which crowd starts by itself
-          --limit S           ends the run, whatever it does (2400)
+          --limit S           ends the run, whatever it does (3600)
         """
 
     /// Reads the arguments after the program's name.
