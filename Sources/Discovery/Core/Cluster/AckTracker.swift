@@ -10,18 +10,12 @@ struct AckTracker {
         var report: (any OperatorReport)?
     }
 
-    private struct Deadline {
-        let number: UInt64
-        let time: Instant
-    }
-
     private var waiting: [UInt64: Write] = [:]
-    /// The earliest deadline comes first.
-    private var deadlines = Queue<Deadline>()
+    private var deadlines = DeadlineQueue<UInt64>()
     private var lastNumber: UInt64 = 0
 
     var count: Int { waiting.count }
-    var nextDue: Instant? { deadlines.first?.time }
+    var nextDue: Instant? { deadlines.nextDue }
 
     /// Returns a number for the client, by which `arrived` finds it.
     mutating func wait(
@@ -30,7 +24,7 @@ struct AckTracker {
     ) -> UInt64 {
         lastNumber += 1
         waiting[lastNumber] = Write(request: request, missing: missing, report: report)
-        deadlines.insert(Deadline(number: lastNumber, time: time)) { $0.time > time }
+        deadlines.add(lastNumber, due: time)
         return lastNumber
     }
 
@@ -65,9 +59,11 @@ struct AckTracker {
     /// Returns the writes whose clients have waited long enough.
     mutating func expire(at now: Instant) -> [Write] {
         var expired: [Write] = []
-        while let first = deadlines.first, first.time <= now || waiting[first.number] == nil {
-            _ = deadlines.popFirst()
-            if let write = waiting.removeValue(forKey: first.number) { expired.append(write) }
+        // The deadline of a write that is complete goes early, so that it wakes no node.
+        while let number = deadlines.first,
+            deadlines.popDue(at: waiting[number] == nil ? .max : now) != nil
+        {
+            if let write = waiting.removeValue(forKey: number) { expired.append(write) }
         }
         return expired
     }

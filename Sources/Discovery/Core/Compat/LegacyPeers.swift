@@ -24,13 +24,13 @@ struct LegacyPeers {
     /// By drained instance: whether Go nodes were last sent it as waiting. Never walked.
     private var drainsShown: [InstanceKey: Bool] = [:]
     /// Overruled instances that are sent once more; see `noteOverruled`.
-    private var repeats = Queue<(key: InstanceKey, due: Instant)>()
+    private var repeats = DeadlineQueue<InstanceKey>()
     /// Instances that a traffic rule keeps out, by the capability for that rule. They are overruled
     /// once the last node of a release without that capability has gone. Never walked.
     private var postponed: [Capabilities: Set<Slot>] = [:]
 
     @inline(__always)
-    var nextDue: Instant? { repeats.isEmpty ? nil : repeats.first?.due }
+    var nextDue: Instant? { repeats.nextDue }
     var hasPostponed: Bool { !postponed.isEmpty }
     var hasEmptyApps: Bool { !emptyApps.isEmpty }
 
@@ -148,12 +148,10 @@ struct LegacyPeers {
     /// A Go node passes a `set` on to the others by itself, and they take it whatever its version.
     /// So it may undo this node's answer at one that got the answer first.
     mutating func noteOverruled(_ key: InstanceKey, at now: Instant) {
-        if repeats.count < RuleTable.drainsMax / 2 { repeats.append((key, now + TimeSpan.second)) }
+        if repeats.count < RuleTable.drainsMax / 2 { repeats.add(key, due: now + .second) }
     }
 
-    mutating func nextRepeat(at now: Instant) -> InstanceKey? {
-        nextDue ?? .max <= now ? repeats.popFirst()?.key : nil
-    }
+    mutating func nextRepeat(at now: Instant) -> InstanceKey? { repeats.popDue(at: now) }
 
     mutating func postponeOverruling(of slot: Slot, for needed: Capabilities) {
         postponed[needed, default: []].insert(slot)

@@ -1,19 +1,18 @@
 /// The apps in which an instance has restarted without a change of the list. `WatchThrottle` sees
 /// only changes, so this gathers an app's restarts into one wake-up a second.
 struct RestartQueue {
-    private var due = Queue<(app: AppIndex, time: Instant)>()
+    private var due = DeadlineQueue<AppIndex>()
     private var queued: Set<AppIndex> = []
 
     @inline(__always)
     var isEmpty: Bool { due.isEmpty }
-    var nextDue: Instant? { due.first?.time }
+    var nextDue: Instant? { due.nextDue }
 
     mutating func add(_ app: AppIndex, at now: Instant) {
-        if queued.insert(app).inserted { due.append((app, now + TimeSpan.second)) }
+        if queued.insert(app).inserted { due.add(app, due: now + TimeSpan.second) }
     }
 
     mutating func popDue(at now: Instant) -> AppIndex? {
-        guard nextDue ?? .max <= now, let app = due.popFirst()?.app else { return nil }
-        return queued.remove(app)
+        due.popDue(at: now).flatMap { queued.remove($0) }
     }
 }

@@ -21,13 +21,12 @@ struct WatchThrottle {
 
     /// By app. Never walked: the order differs from run to run.
     private var rounds: [AppIndex: Round] = [:]
-    /// The earliest first.
-    private var timers = Queue<(app: AppIndex, due: Instant)>()
+    private var timers = DeadlineQueue<AppIndex>()
 
     @inline(__always)
     var isEmpty: Bool { rounds.isEmpty }
     @inline(__always)
-    var nextDue: Instant? { timers.isEmpty ? nil : timers.first?.due }
+    var nextDue: Instant? { timers.nextDue }
 
     /// Whether a list with this timestamp has to wait.
     func holdsBack(_ app: AppIndex, latest: Int64, at now: Instant) -> Bool {
@@ -59,14 +58,13 @@ struct WatchThrottle {
         guard let round = rounds[app] else { return false }
         if round.hasTimer { return true }
         rounds[app]?.hasTimer = true
-        timers.insert((app, round.end)) { $0.due > round.end }
+        timers.add(app, due: round.end)
         return true
     }
 
     mutating func popDue(at now: Instant) -> AppIndex? {
-        guard let timer = timers.first, timer.due <= now else { return nil }
-        _ = timers.popFirst()
-        rounds[timer.app] = nil
-        return timer.app
+        guard let app = timers.popDue(at: now) else { return nil }
+        rounds[app] = nil
+        return app
     }
 }

@@ -73,11 +73,6 @@ struct Watchers<Topic: SlabIndex> {
         var isPaced = false
     }
 
-    private struct Wake {
-        let topic: Topic
-        let due: Instant
-    }
-
     private let wakeInterval: TimeSpan
     private var waiters: [Waiter] = []
     private var vacantWaiters: [UInt32] = []
@@ -89,7 +84,7 @@ struct Watchers<Topic: SlabIndex> {
     /// `ready` has the topics to wake at once, in turns. `delayed` has those that
     /// were woken a moment ago, in the order in which they are due.
     private var ready = Queue<Topic>()
-    private var delayed = Queue<Wake>()
+    private var delayed = DeadlineQueue<Topic>()
 
     init(wakeInterval: TimeSpan, now: Instant) {
         self.wakeInterval = wakeInterval
@@ -109,9 +104,7 @@ struct Watchers<Topic: SlabIndex> {
     @inline(__always)
     var nextDue: Instant? {
         if !ready.isEmpty { return .min }
-        let deadline = wheel.nextDue
-        guard let wake = delayed.first?.due else { return deadline }
-        return min(wake, deadline ?? wake)
+        return earlier(wheel.nextDue, delayed.nextDue)
     }
 
     /// Whether polls wait for the topic, or a wake-up of it is due or in progress.
@@ -251,10 +244,7 @@ struct Watchers<Topic: SlabIndex> {
 
     /// The topic whose waiters are to be woken now, if any.
     mutating func dueTopic(at now: Instant) -> Topic? {
-        while let wake = delayed.first, wake.due <= now {
-            _ = delayed.popFirst()
-            ready.append(wake.topic)
-        }
+        while let topic = delayed.popDue(at: now) { ready.append(topic) }
         return ready.first
     }
 
@@ -296,7 +286,7 @@ struct Watchers<Topic: SlabIndex> {
         if due <= now {
             ready.append(topic)
         } else {
-            delayed.insert(Wake(topic: topic, due: due)) { $0.due > due }
+            delayed.add(topic, due: due)
         }
     }
 

@@ -3,17 +3,12 @@
 /// The registry is passed `inout` because reading fills its caches of views, and because an app
 /// exists there while a poll waits for it. No instance is changed here.
 struct Watches {
-    private struct AgingViews {
-        let app: AppIndex
-        let due: Instant
-    }
-
     private(set) var settings: NodeSettings
     /// The key of `infra.discovery` in this node's env.
     let nodesAppKey: AppKey
     private(set) var isStopping = false
     /// Apps with views that may be too old, and when to look at them.
-    private var aging = Queue<AgingViews>()
+    private var aging = DeadlineQueue<AppIndex>()
     private var fullCopy = FullCopy()
 
     var readiness: Readiness
@@ -56,7 +51,7 @@ struct Watches {
         if catalogs.isWatched { due = earlier(due, catalogs.watchers.nextDue) }
         due = earlier(due, earlier(catalogs.viewsEnd, fullCopy.nextDue))
         if !restarts.isEmpty { due = earlier(due, restarts.nextDue) }
-        return earlier(due, earlier(readiness.nextDue, aging.first?.due))
+        return earlier(due, earlier(readiness.nextDue, aging.nextDue))
     }
 
     /// Ends the polls whose time is over, and drops old views.
@@ -70,14 +65,11 @@ struct Watches {
         }
         expirePolls(&registry, in: &step)
         if let end = catalogs.viewsEnd, end <= now { catalogs.dropViews() }
-        while let views = aging.first, views.due <= now {
-            _ = aging.popFirst()
+        while let index = aging.popDue(at: now) {
             // Each view is as large as its app. The next reader gets a new one.
-            registry.dropViews(views.app, madeBefore: now - AppView.ageMax)
-            let app = registry.apps[Int(views.app)]
-            if !app.views.isEmpty || app.history != nil {
-                startAging(views.app, &registry, at: now)
-            }
+            registry.dropViews(index, madeBefore: now - AppView.ageMax)
+            let app = registry.apps[Int(index)]
+            if !app.views.isEmpty || app.history != nil { startAging(index, &registry, at: now) }
         }
     }
 
@@ -141,7 +133,7 @@ struct Watches {
     // MARK: Views
 
     mutating func dropViews(_ registry: inout Registry) {
-        for views in aging.all { registry.dropViews(views.app) }
+        for app in aging.all { registry.dropViews(app) }
         catalogs.dropViews()
     }
 
@@ -162,7 +154,7 @@ struct Watches {
     @inline(__always)
     mutating func startAging(_ app: AppIndex, _ registry: inout Registry, at now: Instant) {
         guard registry.startAging(app) else { return }
-        aging.append(AgingViews(app: app, due: now.addingSaturated(AppView.ageMax)))
+        aging.add(app, due: now.addingSaturated(AppView.ageMax))
     }
 
     // MARK: Queries
