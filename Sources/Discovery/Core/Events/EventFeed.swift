@@ -22,7 +22,7 @@ struct EventFeed {
     /// How far before the time of its cursor a reader resumes that comes from another node.
     private static let overlap = TimeSpan.minute
 
-    private var history: HistoryExchange
+    var history: HistoryExchange
     private var readers: [Reader] = []
     /// How many readers have not been looked at since the last round, and the earliest deadline.
     private var staleCount = 0
@@ -31,8 +31,6 @@ struct EventFeed {
     private var lastRound = Instant.longAgo
 
     init(id: NodeID, at wall: WallTime) { history = HistoryExchange(run: id.rawValue, at: wall) }
-
-    var unheard: [String] { history.unheard }
 
     @inline(__always)
     var isIdle: Bool { readers.isEmpty && !isRoundWanted }
@@ -54,18 +52,17 @@ struct EventFeed {
     /// Brings the ring up to date for somebody who does not wait for that.
     mutating func requestRound() { isRoundWanted = true }
 
-    func page(after positions: [EventPosition], of ring: EventRing) -> HistoryPage {
-        history.page(after: positions, of: ring)
+    /// Returns the question for all peers. `endRound` must follow.
+    mutating func beginRoundIfDue(peerCount: Int, in step: borrowing Step) -> Exchange? {
+        let eventCount = step.journal.events.total
+        guard nextRound(eventCount: eventCount) <= step.now else { return nil }
+        (isRoundWanted, lastRound) = (false, step.now)
+        return history.beginRound(peerCount: peerCount, eventCount: eventCount)
     }
 
-    func awaits(_ call: UInt64) -> Bool { history.awaits(call) }
-
-    mutating func take(
-        _ reply: PeerReply, to call: UInt64, _ cluster: inout Cluster, _ registry: Registry,
-        in step: inout Step
-    ) {
-        history.take(reply, to: call, &cluster, registry, in: &step)
-        if !history.isRunning { staleCount = readers.count }
+    mutating func endRound(of members: Set<String>, unheard: [String], in step: inout Step) {
+        history.endRound(of: members, unheard: unheard, in: &step)
+        staleCount = readers.count
     }
 
     // MARK: Readers
@@ -102,12 +99,7 @@ struct EventFeed {
     }
 
     /// A step looks through about as many events as the ring holds, which takes a millisecond.
-    mutating func advance(_ cluster: inout Cluster, _ registry: Registry, in step: inout Step) {
-        if nextRound(eventCount: step.journal.events.total) <= step.now {
-            (isRoundWanted, lastRound) = (false, step.now)
-            history.beginRound(&cluster, in: &step)
-            if !history.isRunning { staleCount = readers.count }
-        }
+    mutating func advance(_ registry: Registry, in step: inout Step) {
         if nextDeadline <= step.now { (staleCount, nextDeadline) = (readers.count, .max) }
         var work = Event.countMax
         while staleCount > 0, work > 0 {

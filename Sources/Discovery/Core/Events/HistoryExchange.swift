@@ -4,8 +4,6 @@
 /// replaces a write by a later one. Rounds run only while somebody reads events.
 struct HistoryExchange {
     private struct Round {
-        var fanOut: FanOut
-        let members: Set<String>
         /// How many events the ring had at the beginning.
         let eventCount: Int
         /// Ends the round even if a peer has more for ever.
@@ -37,8 +35,6 @@ struct HistoryExchange {
 
     var isRunning: Bool { round != nil }
 
-    func awaits(_ call: UInt64) -> Bool { round?.fanOut.awaits(call) == true }
-
     func rememberedSince(in ring: EventRing) -> WallTime {
         max(ring.forgottenUntil, min(began, ring.earliest ?? began))
     }
@@ -64,42 +60,25 @@ struct HistoryExchange {
         return page
     }
 
-    mutating func beginRound(_ cluster: inout Cluster, in step: inout Step) {
-        let count = step.journal.events.total
-        let pagesLeft = (cluster.peerCount + 1) * Event.countMax / HistoryPage.eventsMax
-        let fanOut = cluster.fanOut(query(count), in: &step)
-        let present = fanOut.addresses
-        // A peer that has left has taken its last events along.
-        if !members.isSubset(of: present) { step.journal.losses += 1 }
-        keepUnlessDone(
-            Round(fanOut: fanOut, members: present, eventCount: count, pagesLeft: pagesLeft))
+    mutating func beginRound(peerCount: Int, eventCount: Int) -> Exchange? {
+        let pagesLeft = (peerCount + 1) * Event.countMax / HistoryPage.eventsMax
+        round = Round(eventCount: eventCount, pagesLeft: pagesLeft)
+        return nextQuery(eventCount: eventCount)
     }
 
-    /// The query has this node's own position, because a load balancer may send it back.
-    private func query(_ eventCount: Int) -> Exchange {
-        .history(positions + [EventPosition(run: run, number: eventCount)])
+    /// Nil if the round has had all its pages. The query has this node's own position, because a
+    /// load balancer may send it back.
+    mutating func nextQuery(eventCount: Int) -> Exchange? {
+        guard let pagesLeft = round?.pagesLeft, pagesLeft > 0 else { return nil }
+        round?.pagesLeft -= 1
+        return .history(positions + [EventPosition(run: run, number: eventCount)])
     }
 
+    /// Returns whether the peer has more.
     mutating func take(
-        _ reply: PeerReply, to call: UInt64, _ cluster: inout Cluster, _ registry: Registry,
-        in step: inout Step
-    ) {
-        guard var round, let address = round.fanOut.take(call) else { return }
-        defer { keepUnlessDone(round) }
-        guard case .answered(.history(let page)) = reply.outcome else {
-            return round.fanOut.unheard.append(address)
-        }
-        if page.end.run == run { return }
-        take(page, from: address, registry, in: &step)
-        guard page.hasMore else { return }
-        round.pagesLeft -= 1
-        guard round.pagesLeft > 0 else { return round.fanOut.unheard.append(address) }
-        cluster.ask(address, query(step.journal.events.total), for: &round.fanOut, in: &step)
-    }
-
-    private mutating func take(
         _ page: HistoryPage, from address: String, _ registry: Registry, in step: inout Step
-    ) {
+    ) -> Bool {
+        if page.end.run == self.run { return false }
         let run = page.end.run
         let known = positions.firstIndex { $0.run == run }.map { positions.remove(at: $0).number }
         noteLoss(until: min(page.completeSince, step.wall))
@@ -117,12 +96,14 @@ struct HistoryExchange {
         if isLoss { step.journal.losses += 1 }
         let end = EventPosition(run: run, number: max(known ?? 0, page.end.number))
         positions = positions.suffix(Self.positionsMax - 1) + [end]
+        return page.hasMore
     }
 
-    private mutating func keepUnlessDone(_ round: Round) {
-        guard round.fanOut.isDone else { return self.round = round }
-        (self.round, settled, unheard) = (nil, round.eventCount, round.fanOut.unheard.sorted())
-        (members, roundCount) = (round.members, roundCount + 1)
+    mutating func endRound(of present: Set<String>, unheard: [String], in step: inout Step) {
+        // A peer that has left has taken its last events along.
+        if !members.isSubset(of: present) { step.journal.losses += 1 }
+        (settled, self.unheard) = (round.take()?.eventCount ?? settled, unheard)
+        (members, roundCount) = (present, roundCount + 1)
     }
 }
 

@@ -46,16 +46,7 @@ extension Node {
         }
         var own = consumerPage(filter, at: step.moment)
         if isCut { own.isTruncated = true }
-        let survey = ConsumerQueries.Survey(
-            id: id, permit: permit,
-            report: ConsumerReport(query: query, time: step.wall, pages: [(cluster.address, own)]),
-            fanOut: cluster.fanOut(.consumers(filter), in: &step))
-        if let done = consumerQueries.keepUnlessDone(survey) { respond(to: done) }
-    }
-
-    mutating func respond(to survey: ConsumerQueries.Survey) {
-        watches.respond(to: survey.id, permit: survey.permit) { [report = survey.report] in
-            .consumers(report, $0)
-        }
+        let report = ConsumerReport(query: query, time: step.wall, pages: [(cluster.address, own)])
+        survey(.consumers(id, report), asking: .consumers(filter), permit: permit, in: &step)
     }
 }

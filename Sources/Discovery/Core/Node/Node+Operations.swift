@@ -110,15 +110,15 @@ extension Node {
     ) {
         switch question {
         case .why(let query):
-            let survey = eventQueries.begin(
-                query, for: id, permit: permit, &cluster, registry, in: &step)
-            if let survey { respond(to: survey, in: &step) }
+            let own = EventSurvey.events(query, in: step.journal.events, registry)
+            let found = EventSurvey(request: id, query: query, events: own)
+            survey(.why(found), asking: .events(query), permit: permit, in: &step)
         case .consumers(let query): survey(query, for: id, permit: permit, in: &step)
         case .peerEvents(let query, let version):
-            let events = EventQueries.events(query, in: step.journal.events, registry)
+            let events = EventSurvey.events(query, in: step.journal.events, registry)
             step.respond(to: id, .exchanged(.events(events), version))
         case .peerHistory(let positions, let version):
-            let page = feed.page(after: positions, of: step.journal.events)
+            let page = feed.history.page(after: positions, of: step.journal.events)
             step.respond(to: id, .exchanged(.history(page), version))
         case .peerConsumers(let filter, let version):
             let page = consumerPage(filter, at: step.moment)

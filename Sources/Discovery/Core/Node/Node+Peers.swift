@@ -95,19 +95,8 @@ extension Node {
     // MARK: Responses of peers
 
     mutating func receive(_ reply: PeerReply, to call: UInt64, in step: inout Step) {
-        if eventQueries.awaits(call) {
-            if let survey = eventQueries.take(reply, to: call, registry) {
-                respond(to: survey, in: &step)
-            }
-            return
-        }
-        if takeForUpdate(reply, to: call, in: &step) { return }
+        if takeForSurvey(reply, to: call, in: &step) { return }
         if takeForRestoration(reply, to: call, in: &step) { return }
-        if feed.awaits(call) { return feed.take(reply, to: call, &cluster, registry, in: &step) }
-        if consumerQueries.awaits(call) {
-            if let survey = consumerQueries.take(reply, to: call) { respond(to: survey) }
-            return
-        }
         guard let contact = cluster.receive(reply, to: call, registry, in: &step) else { return }
         defer { if leases.lateCount > 0 { noteHorizons(at: step.now) } }
         let peer = contact.peer

@@ -126,9 +126,10 @@ extension Node {
                 nodeZones: cluster.zones, formerEnv: restoration.formerEnv))
     }
 
-    mutating func respond(to survey: EventSurvey, in step: inout Step) {
-        let rows = rows(of: survey.query, at: step.now)
-        var report = survey.report(rows: rows, isSelfPreserving: leases.isSelfPreserving)
+    mutating func respond(to survey: EventSurvey, unheard: [String], in step: inout Step) {
+        var report = EventReport(
+            events: survey.events, unheard: unheard, rows: rows(of: survey.query, at: step.now),
+            isSelfPreserving: leases.isSelfPreserving)
         report.isFailingOpen = checks.isFailingOpen(survey.query.app)
         step.respond(to: survey.request, .events(report))
     }

@@ -28,16 +28,14 @@ package struct Node {
     var own: SelfRegistration
     var store: StoreQueue
     var restoration = Restoration()
-    var eventQueries = EventQueries()
+    var surveys: [Survey] = []
     var feed: EventFeed
     var consumers: ConsumerTable
-    var consumerQueries = ConsumerQueries()
     var emptiedApps = EmptiedApps()
     var backlogs = Backlogs()
     var reviews = TrafficReviews()
     /// The traffic rules that wait to be carried out.
     var previews: [TrafficPreview] = []
-    var updateSurveys: [UpdateSurvey] = []
     /// Both are lent to the `Step` while there is one.
     private(set) var journal = Journal()
     private var random: SplitMix64
@@ -135,7 +133,12 @@ package struct Node {
         if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
         advanceCluster(in: &step)
         if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
-        if !feed.isIdle { feed.advance(&cluster, registry, in: &step) }
+        if !feed.isIdle {
+            if let query = feed.beginRoundIfDue(peerCount: cluster.peerCount, in: step) {
+                survey(.history, asking: query, in: &step)
+            }
+            feed.advance(registry, in: &step)
+        }
         watches.flush(&registry, in: &step)
         if store.isOn { save(in: &step) }
     }
@@ -157,8 +160,7 @@ package struct Node {
             watches.clientLeft(id, in: &step)
             backlogs.clientLeft(id)
             if !feed.isIdle { feed.clientLeft(id) }
-            if !previews.isEmpty { previews.removeAll { $0.id == id } }
-            if !updateSurveys.isEmpty { updateSurveys.removeAll { $0.preview.id == id } }
+            if !previews.isEmpty || !surveys.isEmpty { _ = removePreviews { $0.id == id } }
         case .ticked: break
         case .peerReplied(let call, let reply): receive(reply, to: call, in: &step)
         case .peerHungUp(let address): cluster.noteHangUp(by: address, at: step.now)

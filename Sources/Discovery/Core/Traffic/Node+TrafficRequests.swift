@@ -5,7 +5,7 @@ extension Node {
         _ request: TrafficRequest, for id: RequestID, of batch: borrowing Batch, in step: inout Step
     ) {
         let preview = TrafficPreview(request, for: id, permit: batch.places[id], at: step.now)
-        if request.change != .replacement { return survey(preview, in: &step) }
+        if request.change != .replacement { return beginUpdate(preview, in: &step) }
         let place =
             request.subject.app == nil ? previews.firstIndex { $0.request.subject.app != nil } : nil
         previews.insert(preview, at: place ?? previews.count)
@@ -13,11 +13,17 @@ extension Node {
 
     /// Called after a pause: the waiting rules would beat rules that were given during the pause.
     mutating func refusePreviews(in step: inout Step) {
-        for preview in exchange(&previews, with: [])
-            + exchange(&updateSurveys, with: []).map(\.preview)
-        {
-            step.respond(to: preview.id, .refused(.notReady, "this node was paused: try again"))
+        for id in removePreviews(where: { _ in true }) {
+            step.respond(to: id, .refused(.notReady, "this node was paused: try again"))
         }
+    }
+
+    /// Removes waiting rules, also those that wait for a survey. Returns their requests.
+    mutating func removePreviews(where isGone: (TrafficPreview) -> Bool) -> [RequestID] {
+        let gone = (previews + surveys.compactMap(\.preview)).filter(isGone)
+        previews.removeAll(where: isGone)
+        surveys.removeAll { $0.preview.map(isGone) == true }
+        return gone.map(\.id)
     }
 
     mutating func advancePreviews(in step: inout Step) {

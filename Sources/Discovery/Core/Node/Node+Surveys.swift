@@ -1,0 +1,104 @@
+/// A question to all peers, until each has responded or its call has failed. The results of these
+/// calls say nothing about a peer's state.
+struct Survey {
+    /// Who asks, and what the peers have said so far.
+    enum Subject {
+        case why(EventSurvey)
+        case consumers(RequestID, ConsumerReport)
+        /// `latest`: the latest version of the split that a peer has sent.
+        case splitUpdate(TrafficPreview, latest: RecordVersion)
+        /// A round of the `HistoryExchange`.
+        case history
+    }
+
+    var subject: Subject
+    /// See `Batch.places`. The calls go on if the client hangs up, and so does the survey.
+    var permit: (any Sendable)?
+    /// The addresses of the peers that have yet to respond, by the number of the call.
+    fileprivate var missing: [UInt64: String] = [:]
+    /// The addresses of the peers that were asked or are unreachable.
+    fileprivate var members: Set<String> = []
+    /// The addresses of the peers that have given no answer.
+    fileprivate var unheard: [String] = []
+
+    var preview: TrafficPreview? {
+        if case .splitUpdate(let preview, _) = subject { preview } else { nil }
+    }
+
+    /// Whether the peer is known to have nothing to say, and so is neither asked nor missed.
+    fileprivate func leavesOut(_ peer: Peer) -> Bool {
+        switch subject {
+        case .why: peer.gaps.contains(.exchange)
+        case .splitUpdate(let preview, _): peer.lacks(.init(keeping: preview.request.subject.key))
+        case .consumers, .history: false
+        }
+    }
+}
+
+extension Node {
+    mutating func survey(
+        _ subject: Survey.Subject, asking query: Exchange, permit: (any Sendable)? = nil,
+        in step: inout Step
+    ) {
+        var survey = Survey(subject: subject, permit: permit)
+        for index in cluster.others {
+            let peer = cluster.peers[index]
+            if peer.isReachable, survey.leavesOut(peer) { continue }
+            survey.members.insert(peer.address)
+            if peer.isReachable, !peer.gaps.contains(.exchange) {
+                survey.missing[cluster.call(index, query, in: &step).call] = peer.address
+            } else {
+                survey.unheard.append(peer.address)
+            }
+        }
+        keepOrFinish(survey, in: &step)
+    }
+
+    /// Returns false unless a survey has made the call.
+    mutating func takeForSurvey(_ reply: PeerReply, to call: UInt64, in step: inout Step) -> Bool {
+        guard let index = surveys.firstIndex(where: { $0.missing[call] != nil }),
+            let address = surveys[index].missing.removeValue(forKey: call)
+        else { return false }
+        var survey = surveys.remove(at: index)
+        switch (survey.subject, reply.outcome) {
+        case (.why(var found), .answered(.events(let events))):
+            found.add(events.prefix(EventSurvey.eventsPerResponseMax), from: call, registry)
+            survey.subject = .why(found)
+        case (.consumers(let id, var report), .answered(.consumers(let page))):
+            report.pages.append((address, page))
+            survey.subject = .consumers(id, report)
+        case (.splitUpdate(let preview, let latest), .answered(.entries(let differences)))
+        where differences.bucketCount > 0:
+            let versions = differences.records.filter { $0.key == preview.request.subject.key }
+                .map(\.version).filter { !step.isTooFarAhead($0) }
+            survey.subject = .splitUpdate(preview, latest: versions.reduce(latest, max))
+        case (.history, .answered(.history(let page))):
+            guard feed.history.take(page, from: address, registry, in: &step) else { break }
+            if let query = feed.history.nextQuery(eventCount: step.journal.events.total),
+                let peer = cluster.others.first(where: { cluster.peers[$0].address == address })
+            {
+                survey.missing[cluster.call(peer, query, in: &step).call] = address
+            } else {
+                survey.unheard.append(address)
+            }
+        default: survey.unheard.append(address)
+        }
+        keepOrFinish(survey, in: &step)
+        return true
+    }
+
+    private mutating func keepOrFinish(_ survey: Survey, in step: inout Step) {
+        guard survey.missing.isEmpty else { return surveys.append(survey) }
+        let unheard = survey.unheard.sorted()
+        switch survey.subject {
+        case .why(let found): respond(to: found, unheard: unheard, in: &step)
+        case .consumers(let id, var report):
+            report.unheard = unheard
+            watches.respond(to: id, permit: survey.permit) { [report] in .consumers(report, $0) }
+        case .splitUpdate(var preview, let latest):
+            preview.missesPeer = !unheard.isEmpty
+            continueUpdate(preview, latestAtPeers: latest, in: &step)
+        case .history: feed.endRound(of: survey.members, unheard: unheard, in: &step)
+        }
+    }
+}
