@@ -1,107 +1,74 @@
 /// The three ways in which the registry's instances change: `insert`, `commit` and `remove`. Each
 /// stores, lets consumers know, and keeps the other parts in step. `commit` also records the event.
 extension Node {
-    /// A change of an instance that stays. A new condition is one more case.
-    enum Change {
-        /// A newer version from its client, here or at a peer.
-        case write(Record, Record.State, InstanceSpec, servingSince: WallTime)
-        case drain(isOn: Bool)
-        case crash(Health?)
-        /// `news`: what has changed the state; nil if nothing has, or another node records that.
-        case check(Health?, isHidden: Bool, news: Health?)
-        /// `news`: the same for the machine's record.
-        case machine(MachineRecords?, news: Health?)
-        case supersession(isOn: Bool)
-        /// An observation has changed that is no condition.
-        case liveness
-        /// The key of the rule. A review publishes the exclusions and weights of an app together.
-        case exclusion(InstanceKey?)
-        case weight(ShapedWeight?)
-        /// Another `Instance.servingSince`.
-        case start(WallTime)
-        /// The same write in another version.
-        case version(RecordVersion)
-        /// The same write, at the time when it was really made.
-        case redated(Redating)
-        /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
-        case reissue(for: Gaps)
+    /// Further instances that may have to change after a change. Each consequence is judged when
+    /// its turn comes, by what the registry then holds.
+    enum Consequence {
+        /// Legacy peers may have to be shown the app's drained or failing instances in another way.
+        case projections(AppIndex)
+        /// The same for an instance whose health has changed.
+        case projection(Slot)
+        /// A machine record has come, changed or gone, and has had these contents.
+        case machine(InstanceKey, [InstanceContent], news: Health?)
+        /// An instance that may have a mirrored copy has come, changed or gone, in these forms.
+        case copies([Instance], AppIndex)
+    }
 
-        var isOfReview: Bool {
-            switch self {
-            case .exclusion, .weight: true
-            default: false
-            }
-        }
+    mutating func commit(_ change: Change, to slot: Slot, in step: inout Step) {
+        apply(change, to: slot, in: &step)
+        commitConsequences(in: &step)
+    }
 
-        fileprivate var isWrite: Bool { if case .write = self { true } else { false } }
-
-        fileprivate var mayListAgain: Bool {
-            switch self {
-            case .check(_, isHidden: false, _), .supersession(isOn: false): true
-            default: false
+    /// Ends, because a consequence changes only what is out of date.
+    mutating func commitConsequences(in step: inout Step) {
+        while let consequence = consequences.popFirst() {
+            switch consequence {
+            case .projections(let app): reissueOutdated(in: app, in: &step)
+            case .projection(let slot): apply(.reissue(for: .health), to: slot, in: &step)
+            case .machine(let key, let contents, let news):
+                applyMachineRecord(key, contents, news: news, in: &step)
+            case .copies(let instances, let app): reviewCopies(of: instances, in: app, in: &step)
             }
         }
     }
 
-    mutating func commit(_ change: Change, to slot: Slot, in step: inout Step) {
-        if change.mayListAgain, registry[slot].isHidden {
-            updateExclusion(ofUnlisted: slot, in: &step)
+    /// Changes one instance, and queues the consequences for the others.
+    mutating func apply(_ change: Change, to slot: Slot, in step: inout Step) {
+        // Reviews pass unlisted instances by, so one gets its exclusion before it is listed again.
+        if change.mayListAgain, case let held = registry[slot], held.isHidden {
+            let rule = registry.exclusion(of: held.key, held.content, in: registry.app(of: slot))
+            if rule != held.exclusion { replace(slot, after: .exclusion(rule), in: &step) }
         }
+        replace(slot, after: change, in: &step)
+    }
+
+    private mutating func replace(_ slot: Slot, after change: Change, in step: inout Step) {
         let (old, app) = (registry[slot], registry.app(of: slot))
-        var draft = old.draft
-        var renewed: WallTime?
-        switch change {
-        case .write(let record, let state, let spec, let servingSince):
-            (draft.spec, draft.version) = (spec, record.version)
-            draft.servingSince = max(old.servingSince, servingSince)
-            (draft.registered, draft.upSince) = (state.registered, state.upSince)
-            draft.origin = registry.internOrigin(record.origin)
-            draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
-            draft.conditions.machine = registry.machine(of: record.key, spec.content)
-            if registry.traffic.rules.hasTrafficRules, spec.content != old.content {
-                draft.conditions.exclusion = registry.exclusion(
-                    of: old.key, spec.content, in: app)
-            }
-            if let weight = provisionalWeight(of: draft, in: app, step),
-                weight.isOfBase != old.shapedWeight?.isOfBase
-            {
-                draft.conditions.weight = weight
-            }
-            draft.projection.isOut =
-                old.isCritical && LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
-            renewed = max(
-                registry.slots[Int(slot)].renewed, step.wall - record.silence)
-        case .drain(let isOn):
-            draft.conditions.isDrained = isOn
-            legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
-        case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
-        case .check(let health, let isHidden, _):
-            (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
-            draft.projection.isOut = false
-        case .machine(let machine, _): draft.conditions.machine = machine
-        case .supersession(let isOn): draft.conditions.isSuperseded = isOn
-        case .liveness: break
-        case .weight(let weight): draft.conditions.weight = weight
-        case .start(let time): draft.servingSince = time
-        case .exclusion(let rule):
-            draft.conditions.exclusion = rule
-            if legacy.marksDrains {
-                legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
-            }
-        case .version(let version): draft.version = version
-        case .redated(let redating):
-            draft.version = redating.corrected(old.version)
-            draft.registered = redating.corrected(old.registered)
-            draft.upSince = redating.corrected(old.upSince)
-            draft.servingSince = redating.corrected(old.servingSince)
-        case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
+        let new = instance(after: change, at: slot, in: step)
+
+        store(new, at: slot, after: change, in: &step)
+        step.record(change, from: old, to: new)
+        tell(change, from: old, to: new, at: slot, in: &step)
+
+        if new.liveness != old.liveness {
+            step.log(.livenessChanged(new.key, new.liveness))
+            if registry.follow(app) { announce(app, version: step.version, at: step.now) }
         }
-        // No review has kept the weight of an unlisted instance up to date.
-        if old.isHidden { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }
-        draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
-        followStart(of: &draft, at: slot, by: change, in: step)
-        legacy.annotate(&draft, registry.traffic.rules)
-        let new = Instance(draft)
+        if new.liveness != old.liveness || new.servingSince != old.servingSince {
+            noteTrafficChange(of: app, at: step.now)
+        }
+        if old.key.isOfMachine {
+            consequences.append(.machine(old.key, [old.content, new.content], news: change.news))
+        }
+        if new.version != old.version || new.isCritical != old.isCritical || change.record != nil {
+            queueCopies(of: old, new, in: app)
+        }
+    }
+
+    private mutating func store(
+        _ new: Instance, at slot: Slot, after change: Change, in step: inout Step
+    ) {
+        let (old, held) = (registry[slot], registry.slots[Int(slot)])
         let (isStored, isShown) =
             switch change {
             case .liveness: (false, false)
@@ -112,62 +79,55 @@ extension Node {
             default: (true, true)
             }
         registry.replace(
-            slot, with: new, renewed: renewed, isStored: isStored, isShown: isShown,
-            isOfReview: change.isOfReview)
-        if !change.isOfReview { reviews.noteChange(of: slot, in: app, at: step.now) }
+            slot, with: new,
+            renewed: change.record.map { max(held.renewed, step.wall - $0.silence) },
+            isStored: isStored, isShown: isShown, isOfReview: change.isOfReview)
         step.journal.retiredBytes += old.byteCount
-        if !change.isOfReview { watches.dropCatalog(of: app) }
-        step.record(change, from: old, to: new)
+        if change.isOfReview { return }
+        reviews.noteChange(of: slot, in: held.app, at: step.now)
+        watches.dropCatalog(of: held.app)
+    }
 
+    /// Tells consumers and legacy peers of a change, as far as they can see it. A review announces
+    /// its exclusions and weights itself.
+    private mutating func tell(
+        _ change: Change, from old: Instance, to new: Instance, at slot: Slot, in step: inout Step
+    ) {
+        let (app, now) = (registry.app(of: slot), step.now)
         switch change {
         case .write(let record, _, let spec, _) where !old.holdsSame(spec.content, spec.status):
-            publish(app, version: record.version, in: &step)
+            announce(app, version: record.version, at: now)
             step.log(.replaced(new))
             step.logSlips(of: new)
-        case .exclusion: cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
+        case .exclusion: cluster.replicate(new.key, toPeersLacking: .exchange, at: now)
         case .weight: break
         case .drain:
-            cluster.replicate(new.key, toPeersLacking: .exchange, at: step.now)
-            publish(app, version: step.version, in: &step)
+            cluster.replicate(new.key, toPeersLacking: .exchange, at: now)
+            announce(app, version: step.version, at: now)
         case .crash, .check:
             if new.contentHash == old.contentHash, new.isHidden == old.isHidden {
                 registry.dropViews(app)
             } else {
-                publish(app, version: step.version, in: &step)
+                announce(app, version: step.version, at: now)
                 if new.isHidden { watches.prune(app, &registry) }
             }
-            if old.projection.isOut
-                || LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
-            {
-                commit(.reissue(for: .health), to: slot, in: &step)
+            if old.projection.isOut || LegacyPeers.isOutdated(slot, registry, cluster.gaps) {
+                consequences.append(.projection(slot))
             }
         case .supersession:
-            publish(app, version: step.version, in: &step)
+            announce(app, version: step.version, at: now)
             watches.prune(app, &registry)
         case .reissue(let gap):
-            cluster.replicate(new.key, toPeersLacking: gap, at: step.now)
+            cluster.replicate(new.key, toPeersLacking: gap, at: now)
             registry.dropViews(app)
         case .machine where new.contentHash != old.contentHash,
             .write where new.contentHash != old.contentHash:
-            publish(app, version: step.version, in: &step)
+            announce(app, version: step.version, at: now)
         case .write where new.mayHaveRestarted(since: old):
             registry.dropViews(app)
-            watches.noteRestart(in: app, at: step.now)
+            watches.noteRestart(in: app, at: now)
         case .write, .version, .redated, .machine, .liveness, .start:
             registry.dropViews(app)
-        }
-        if new.liveness != old.liveness {
-            step.log(.livenessChanged(new.key, new.liveness))
-            if registry.follow(app) { publish(app, version: step.version, in: &step) }
-        }
-        if new.liveness != old.liveness || new.servingSince != old.servingSince {
-            noteTrafficChange(of: app, at: step.now)
-        }
-        if old.key.isOfMachine {
-            applyMachineRecord(old.key, old.content, new.content, news: change.news, in: &step)
-        }
-        if new.version != old.version || new.isCritical != old.isCritical || change.isWrite {
-            reviewCopies(of: old, new, in: app, in: &step)
         }
     }
 
@@ -196,7 +156,8 @@ extension Node {
         registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
         if record.key.isOfMachine {
             let news = Health(writeOf: record.version, at: record.origin)
-            applyMachineRecord(record.key, spec.content, news: news, in: &step)
+            consequences.append(.machine(record.key, [spec.content], news: news))
+            commitConsequences(in: &step)
         }
         return slot
     }
@@ -224,7 +185,8 @@ extension Node {
             removals.addCancel(
                 old.key, version: cancelled, age: age, isLasting: isLasting, at: step.now)
         }
-        reviewCopies(of: old, in: app, in: &step)
+        queueCopies(of: old, in: app)
+        commitConsequences(in: &step)
         if registry.apps[Int(app)].states.total == 0, !old.key.isOfMachine {
             emptiedApps.insert(old.key.app, at: step.now)
         }
@@ -232,29 +194,25 @@ extension Node {
         watches.prune(app, &registry)
         if old.key.isOfMachine {
             let news = Health(writeOf: cancelled ?? old.version, at: [])
-            applyMachineRecord(old.key, old.content, news: news, in: &step)
+            consequences.append(.machine(old.key, [old.content], news: news))
+            commitConsequences(in: &step)
         }
     }
 
     /// Lets all know that an app has changed. `version`: that of the write that changed it; nil if
     /// no write did.
     mutating func publish(_ app: AppIndex, version: RecordVersion?, in step: inout Step) {
-        watches.publish(app, version: version, &registry, at: step.now)
-        if registry.traffic.rules.hasDrains {
-            for slot in legacy.outdatedDrains(in: app, registry, cluster.gaps) {
-                commit(.reissue(for: .exchange), to: slot, in: &step)
-            }
-        }
-        if hasHealthWork { reissueCritical(in: app, in: &step) }
-        noteTrafficChange(of: app, at: step.now)
-        noteChange(of: app)
+        announce(app, version: version, at: step.now)
+        commitConsequences(in: &step)
     }
 
-    /// Reviews pass unlisted instances by, so one gets its exclusion before it is listed again.
-    private mutating func updateExclusion(ofUnlisted slot: Slot, in step: inout Step) {
-        let held = registry[slot]
-        let rule = registry.exclusion(of: held.key, held.content, in: registry.app(of: slot))
-        if rule != held.exclusion { commit(.exclusion(rule), to: slot, in: &step) }
+    private mutating func announce(_ app: AppIndex, version: RecordVersion?, at now: Instant) {
+        watches.publish(app, version: version, &registry, at: now)
+        if registry.traffic.rules.hasDrains || hasHealthWork {
+            consequences.append(.projections(app))
+        }
+        noteTrafficChange(of: app, at: now)
+        noteChange(of: app)
     }
 
     /// The members of the cluster are the instances of one app.

@@ -1,11 +1,17 @@
 /// Commits what `Compat/` decides for legacy peers.
 extension Node {
-    /// Called when an app has changed.
-    mutating func reissueCritical(in app: AppIndex, in step: inout Step) {
-        guard !crashes.verdicts.isEmpty || checks.entries.criticalCount > 0 || legacy.hasEmptyApps
+    /// Called when an app has changed. `commitConsequences` must follow.
+    mutating func reissueOutdated(in app: AppIndex, in step: inout Step) {
+        if registry.traffic.rules.hasDrains {
+            for slot in legacy.outdatedDrains(in: app, registry, cluster.gaps) {
+                apply(.reissue(for: .exchange), to: slot, in: &step)
+            }
+        }
+        guard hasHealthWork,
+            !crashes.verdicts.isEmpty || checks.entries.criticalCount > 0 || legacy.hasEmptyApps
         else { return }
         for slot in legacy.outdatedHealth(in: app, registry, cluster.gaps) {
-            commit(.reissue(for: .health), to: slot, in: &step)
+            apply(.reissue(for: .health), to: slot, in: &step)
         }
     }
 
@@ -83,7 +89,8 @@ extension Node {
             if LegacyPeers.isOutdated(slot, registry, gaps) {
                 commit(.reissue(for: .health), to: slot, in: &step)
             }
-            reissueCritical(in: registry.app(of: slot), in: &step)
+            consequences.append(.projections(registry.app(of: slot)))
+            commitConsequences(in: &step)
         }
         guard legacy.takeRenewalsDue(lease: settings.lease, at: step.now) else { return }
         cluster.replicateRenewals(of: leases.unrenewed, toPeersLacking: .health, at: step.now)

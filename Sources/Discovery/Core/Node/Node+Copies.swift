@@ -2,9 +2,14 @@
 /// `MirroredCopy`. Each node derives from what it holds which of them is unlisted, so the change
 /// from one to the other needs no write, and a list never has both or neither.
 extension Node {
-    /// Called when an instance has come, changed or gone, with each form that it has had.
-    mutating func reviewCopies(of instances: Instance..., in app: AppIndex, in step: inout Step) {
+    @inline(__always)
+    mutating func queueCopies(of old: Instance, _ new: Instance? = nil, in app: AppIndex) {
         guard registry.apps[Int(app)].providers != nil else { return }
+        consequences.append(.copies([old, new ?? old], app))
+    }
+
+    /// See `Consequence.copies`.
+    mutating func reviewCopies(of instances: [Instance], in app: AppIndex, in step: inout Step) {
         // A copy that comes or goes decides about the other registrations of its provider too.
         let near = instances.flatMap { registry.counterparts(of: $0, in: app) }
         let further = near.filter { registry[$0].key.isOfCopy }
@@ -12,7 +17,7 @@ extension Node {
         for slot in Set(near + further).sorted() {
             let isSuperseded = registry.isSuperseded(slot)
             if isSuperseded != registry[slot].isSuperseded {
-                commit(.supersession(isOn: isSuperseded), to: slot, in: &step)
+                apply(.supersession(isOn: isSuperseded), to: slot, in: &step)
             }
         }
     }

@@ -1,8 +1,8 @@
 /// Gives the services of a machine the condition that its records say; see `MachineRecords`.
 extension Node {
-    /// Called when a machine record has come, changed or gone, with each content that it has had.
+    /// See `Consequence.machine`.
     mutating func applyMachineRecord(
-        _ key: InstanceKey, _ contents: InstanceContent..., news: Health?, in step: inout Step
+        _ key: InstanceKey, _ contents: [InstanceContent], news: Health?, in step: inout Step
     ) {
         let env = key.packed.copy(key.env)
         for host in contents.flatMap({ ExternalIDs($0)?.hosts ?? [] }) {
@@ -10,7 +10,7 @@ extension Node {
                 let held = registry[slot]
                 let machine = registry.machine(of: held.key, held.content)
                 if machine != held.conditions.machine {
-                    commit(.machine(machine, news: news), to: slot, in: &step)
+                    apply(.machine(machine, news: news), to: slot, in: &step)
                 }
             }
         }

@@ -57,7 +57,8 @@ extension Node {
         }
         publish(app, version: record.version, in: &step)
         regrade(slot, in: &step)
-        reviewCopies(of: instance, in: app, in: &step)
+        queueCopies(of: instance, in: app)
+        commitConsequences(in: &step)
         step.log(.added(instance))
         if !step.input.isCatchUp { step.logSlips(of: instance) }
         step.record(

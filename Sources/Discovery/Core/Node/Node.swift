@@ -11,6 +11,8 @@ package struct Node {
     package private(set) var settings: NodeSettings
     var registry: Registry
     var removals: Removals
+    /// Empty between commits.
+    var consequences = Queue<Consequence>()
     var legacy = LegacyPeers()
     var leases: Leases
     var successors: SuccessorDetector
