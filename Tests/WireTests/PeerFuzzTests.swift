@@ -57,9 +57,6 @@ import Testing
         case .changes(var changes):
             changes.unreadable = []
             return .changes(changes)
-        case .entries(var entries):
-            if entries.zone == "" { entries.zone = nil }
-            return .entries(entries)
         default: return exchange
         }
     }

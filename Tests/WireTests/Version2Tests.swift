@@ -51,7 +51,7 @@ import Testing
                     "02 1a27 0a03 01 8020 1220", Self.keyField, "1001 19", Self.seven, "21",
                     Self.seven)
             ),
-            (.entries(Entries(buckets: [1], zone: "z")), Bytes.hex("02 1a06 0a0101 1a017a")),
+            (.entries(Entries(buckets: [1])), Bytes.hex("02 1a03 0a0101")),
             (.events(query), Bytes.hex("02 2212 0a04 01650161 120168 19", Self.seven)),
         ]
         for (exchange, expected) in table {

@@ -9,7 +9,7 @@ struct BatchBuilder {
     private static let urgentLanes: [Lane] = [.writes(.rule), .writes(.withdrawal)]
     private static let allLanes =
         urgentLanes + [
-            .renewals(.urgent), .writes(.prerequisite), .writes(.registration), .writes(.large),
+            .renewals(.urgent), .writes(.follower), .writes(.registration), .writes(.large),
             .renewals(.heartbeat), .renewals(.query), .writes(.repair),
         ]
     private static let smallRecordBytesMax = 1_024
@@ -21,9 +21,8 @@ struct BatchBuilder {
     let bytesMax: Int
     let usesDigests: Bool
     let overdueAfter: TimeSpan
-    let gate: ActionGate?
     let now: Instant
-    /// The writes of which this node knows nothing any more, and those that `gate` holds.
+    /// The writes of which this node knows nothing any more.
     var skipped: [InFlightBatch.Write] = []
 
     mutating func fill(from peer: inout Peer, _ records: RecordSource) {
@@ -67,7 +66,7 @@ struct BatchBuilder {
         while hasRoom(upTo: end), let key = peer.outbox.nextKey(of: priority) {
             let record = records.record(of: key, at: now)
             if let size = record?.sizeEstimate, size > smallBytesMax {
-                guard priority == .large || priority == .rule || priority == .prerequisite else {
+                guard priority == .large || priority == .rule || priority == .follower else {
                     peer.outbox.postponeWrite(of: priority)
                     continue
                 }
@@ -75,7 +74,7 @@ struct BatchBuilder {
                 if batch.size > start, batch.size + size > end { return }
             }
             guard let write = peer.outbox.popWrite(of: priority) else { return }
-            guard let record, !isHeld(key, records.registry) else {
+            guard let record else {
                 skipped.append(write)
                 continue
             }
@@ -90,12 +89,6 @@ struct BatchBuilder {
             batch.writes.append(write)
             charge(record.sizeEstimate)
         }
-    }
-
-    /// The gate queues a held action again when it releases the action. Meanwhile, a later write
-    /// passes if it ends the action, or if the instance has failed or gone.
-    private func isHeld(_ key: InstanceKey, _ registry: Registry) -> Bool {
-        gate?.holds(key) == true && registry.isAction(key)
     }
 
     private mutating func take(

@@ -20,7 +20,7 @@ extension Cluster {
     /// Replicates an operator's rule, and responds once the peers and the store have it. Returns
     /// the numbers that the store has to acknowledge, if `report.isStored` says that there is one.
     mutating func replicate(
-        _ report: some OperatorReport, for id: RequestID, _ registry: Registry, in step: inout Step
+        _ report: some OperatorReport, for id: RequestID, in step: inout Step
     ) -> [UInt64] {
         let key = report.keys[0]
         let targets = recipients(of: key)
@@ -28,8 +28,7 @@ extension Cluster {
         let deadline = step.now.addingSaturated(Self.operatorWait)
         let waiting =
             missing > 0 ? [acks.wait(id, for: missing, until: deadline, report: report)] : []
-        let heldZones = holdBack(key, waiting: waiting, registry, at: step.now)
-        for peer in targets where !heldZones.contains(peers[peer].zone) {
+        for peer in targets {
             peers[peer].outbox.append(
                 key, waiting: peers[peer].isReachable ? waiting : [], since: step.now)
         }
@@ -38,7 +37,7 @@ extension Cluster {
     }
 
     /// A traffic rule goes to every node, because a relay of an earlier release would drop it.
-    func recipients(of key: InstanceKey) -> [Int] {
+    private func recipients(of key: InstanceKey) -> [Int] {
         guard key.isTrafficRule else { return peers.indices.filter { peers[$0].target != nil } }
         return others.filter { peers[$0].isMember && !peers[$0].lacks(Capabilities(keeping: key)) }
     }
@@ -107,8 +106,7 @@ extension Cluster {
             let way = isPassedOn ? peers.filter { $0.zone == peer.zone } : [peer]
             if peer.isReachable,
                 !way.contains(where: { report.keys.contains(where: $0.isPending) }),
-                !rejecting.contains(peer.address),
-                gate(of: peer.zone)?.holds(report.keys[0]) != true
+                !rejecting.contains(peer.address)
             {
                 report.told.append(peer.address)
             } else {

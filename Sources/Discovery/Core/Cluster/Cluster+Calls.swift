@@ -154,7 +154,6 @@ extension Cluster {
         in step: inout Step
     ) -> Response? {
         let peer = index.index
-        defer { forgetDeliveredRegistrations(at: step.now) }
         if let position = peers[peer].batches.firstIndex(where: { $0.flight.call == call }) {
             let batch = peers[peer].batches.remove(at: position)
             return conclude(batch, to: peer, outcome, registry, in: &step)

@@ -12,9 +12,7 @@ extension Cluster {
             let waiting = peers[peer].isAwaited ? waiting.map { [$0] } ?? [] : []
             for key in keys {
                 // The peer would drop a verdict that arrives before its instance.
-                if key.isHealth,
-                    peers[peer].isPending(key.instance) || peers[peer].gate.holds(key.instance)
-                {
+                if key.isHealth, peers[peer].isPending(key.instance) {
                     peers[peer].outbox.append(key.instance, as: priority, since: now)
                 }
                 peers[peer].outbox.append(key, as: priority, waiting: waiting, since: now)
@@ -35,6 +33,15 @@ extension Cluster {
                 delay = max(delay, min(slack / 10, 10 * delay))
             }
             peers[peer].renewals.append(slot, as: kind, within: delay, at: now)
+        }
+    }
+
+    /// The zone of the record's origin has it already.
+    mutating func sendBehindAction(_ key: InstanceKey, origin: [UInt8], at now: Instant) {
+        let source = zone(ofOrigin: origin)
+        for peer in peers.indices
+        where peers[peer].target == .relay && isDistant(peer) && peers[peer].zone != source {
+            peers[peer].outbox.append(key, as: .follower, since: now)
         }
     }
 
@@ -83,11 +90,7 @@ extension Cluster {
     private mutating func boundOutbox(of peer: Int, in step: inout Step) {
         let countMax = settings.outboxMax
         guard peers[peer].outbox.writeCount > countMax else { return }
-        // Dropped prerequisites open the gate, which may fill the outbox again.
-        while peers[peer].outbox.writeCount > countMax {
-            abandon(peers[peer].outbox.dropWrites(keeping: countMax / 2), at: peer, in: &step)
-            settleDroppedPrerequisites(at: peer, now: step.now)
-        }
+        abandon(peers[peer].outbox.dropWrites(keeping: countMax / 2), at: peer, in: &step)
         peers[peer].statistics.overflows += 1
         peers[peer].syncSoon(at: step.now.addingSaturated(TimeSpan.second))
         step.log(
@@ -103,12 +106,10 @@ extension Cluster {
                 changes: Changes(isSameZone: peers[peer].zone == zone), isExpress: isExpress),
             settings: settings, bytesMax: peers[peer].link.batchBytes(settings),
             usesDigests: isCompact(peer) && gaps.isEmpty, overdueAfter: overdueAfter,
-            gate: gate(of: peers[peer].zone), now: step.now)
+            now: step.now)
         builder.fill(from: &peers[peer], records)
         var batch = builder.batch
-        let skipped = builder.skipped
-        acknowledge(skipped.flatMap(\.write.waiting), in: &step)
-        settle(skipped.lazy.map(\.key), at: peer, now: step.now)
+        acknowledge(builder.skipped.flatMap(\.write.waiting), in: &step)
         // All these instances were evicted meanwhile. Each node finds that out by itself.
         if batch.count == 0 { return }
         batch.flight = call(peer, .changes(batch.changes), in: &step)
@@ -136,7 +137,6 @@ extension Cluster {
             forgetRenewals(of: rejected, at: peer, registry)
         }
         acknowledge(batch.waiting, in: &step)
-        settle(batch.writes.lazy.map(\.key), at: peer, now: step.now)
         let renewalCount = changes.renewals.count
         let underWay = Set(
             reply.wanted.isEmpty ? [] : peers[peer].batches.flatMap(\.writes).map(\.key))
@@ -144,7 +144,6 @@ extension Cluster {
             let key = changes.key(of: changes.renewals[Int(index)])
             // A heartbeat may have overtaken its record.
             if rejected.contains(key) || underWay.contains(key) { continue }
-            if divert(key, for: peers[peer].zone, registry, at: step.now) { continue }
             peers[peer].outbox.append(key, since: step.now)
         }
         for key in reply.refused.prefix(changes.records.count + renewalCount) {
@@ -159,7 +158,6 @@ extension Cluster {
         in step: inout Step
     ) {
         abandon(batch.waiting, at: peer, in: &step)
-        settle(batch.writes.lazy.map(\.key), at: peer, now: step.now)
         forgetRenewals(of: batch.writes.lazy.map(\.key), at: peer, registry)
         let changes = batch.changes
         let key = changes.records.first?.key ?? changes.renewals.first.map(changes.key)

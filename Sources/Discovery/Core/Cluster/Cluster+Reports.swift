@@ -25,7 +25,6 @@ extension Cluster {
                 count += peers[peer].renewals.count * SlotQueue.entryBytes
                 count += peers[peer].resends.count * SlotQueue.entryBytes
                 count += peers[peer].resends.tombstones.count * MemoryLayout<InstanceKey>.stride
-                count += peers[peer].gate.count * ActionGate.entryBytes
             }
             return count
         }
@@ -58,7 +57,6 @@ extension Cluster {
             report.writesUnderWay = underWay.count
             report.renewalsQueued = peer.renewals.count
             report.resendsQueued = peer.resends.count
-            (report.actionsHeld, report.gateEntries) = (peer.gate.actionCount, peer.gate.count)
             guard report.isTarget else { return report }
             report.heartbeatLag = now - (peer.queriesSince ?? now)
             report.lag = underWay.reduce(peer.outbox.lag(at: now)) { max($0, now - $1.write.since) }

@@ -75,17 +75,12 @@ extension Cluster {
             let note = Note.recordsSkipped(peers[peer].address, count: differences.skipped)
             step.log(note, throttledAs: "skipped")
         }
-        for key in differences.wanted.prefix(Self.wantedMax) {
-            repair(key, at: peer, registry, step.now)
-        }
+        for key in differences.wanted.prefix(Self.wantedMax) { repair(key, at: peer, step.now) }
     }
 
-    private mutating func repair(
-        _ key: InstanceKey, at peer: Int, _ registry: Registry, _ now: Instant
-    ) {
+    private mutating func repair(_ key: InstanceKey, at peer: Int, _ now: Instant) {
         guard peers[peer].target != nil else { return }
         peers[peer].statistics.repairs += 1
-        if divert(key, for: peers[peer].zone, registry, at: now) { return }
         peers[peer].outbox.append(key, as: .repair, since: now)
     }
 
@@ -106,8 +101,7 @@ extension Cluster {
     }
 
     mutating func noteMerged(
-        _ merged: Merged, _ key: InstanceKey, from peer: PeerIndex, _ registry: Registry,
-        at now: Instant
+        _ merged: Merged, _ key: InstanceKey, from peer: PeerIndex, at now: Instant
     ) {
         switch merged {
         case .taken:
@@ -117,7 +111,7 @@ extension Cluster {
             peers[peer.index].pacing.noteProgress(of: learned, at: now)
         // The peer learns of an eviction in its own round.
         case .stale(let newer) where newer.kind != .evicted:
-            repair(key, at: peer.index, registry, now)
+            repair(key, at: peer.index, now)
         case .stale, .same: break
         case .refused: peers[peer.index].round?.divergent += 1
         }
@@ -183,10 +177,7 @@ extension Cluster {
             buckets = buckets.suffix(max(Self.pageBucketsMin, fitting))
             if !round.pages.isEmpty { buckets = buckets.drop { !round.holdsInstances($0) } }
         }
-        var entries = records.entries(in: Array(buckets), bytesMax: settings.entriesBytesMax)
-        if isDistant(peer), !bootstrap.isRunning, !peers[peer].pacing.isCopying(at: step.now) {
-            entries.zone = zone
-        }
+        let entries = records.entries(in: Array(buckets), bytesMax: settings.entriesBytesMax)
         round.buckets.removeLast(entries.buckets.count)
         // The request waits at the peer behind those of other nodes.
         let flight = call(peer, .entries(entries), extraTime: 4 * settings.callTimeout, in: &step)

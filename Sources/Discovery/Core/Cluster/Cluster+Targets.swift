@@ -62,7 +62,6 @@ extension Cluster {
             case nil: false
             }
         }
-        handOverGate(of: peer, to: heir, at: step.now)
         guard let heir else { return abandon(outbox.dropWrites(), at: peer, in: &step) }
         acknowledge(outbox.releaseWaiting(), in: &step)
         peers[heir].outbox.absorb(outbox)

@@ -115,6 +115,18 @@ struct Cluster {
 
     func wall(at instant: Instant) -> WallTime { clock.wall(at: instant) }
 
+    @inline(__always)
+    var hasOtherZone: Bool { peers.indices.contains { peers[$0].zone != zone } }
+
+    /// The zone of the node with this address; nil if that is no member.
+    func zone(ofOrigin origin: [UInt8]) -> String? {
+        if origin.isEmpty { return nil }
+        if origin.elementsEqual(address.utf8) { return zone }
+        return peers.indices.first { origin.elementsEqual(peers[$0].address.utf8) }.map {
+            peers[$0].zone
+        }
+    }
+
     /// The zones of all nodes, this one's first.
     var zones: [String] { [zone] + Set(peers.map(\.zone)).subtracting([zone]).sorted() }
 
@@ -138,7 +150,7 @@ struct Cluster {
 
     /// Whether a peer may lack the last write of the key.
     func mayHaveMissed(_ key: InstanceKey) -> Bool {
-        peers.contains { $0.isMissed || $0.isPending(key) || $0.gate.holds(key) }
+        peers.contains { $0.isMissed || $0.isPending(key) }
     }
 
     /// The same for a write at `time`, with the nodes that are no peers any more.

@@ -23,7 +23,7 @@ extension Peer {
     mutating func batchDue(_ settings: ClusterSettings, from zone: String) -> Instant? {
         guard isReachable else { return nil }
         let underWay = batches.count { !$0.isExpress }
-        if !outbox.isEmpty, !outbox.holds(.rule), !outbox.holds(.prerequisite),
+        if !outbox.isEmpty, !outbox.holds(.rule), !outbox.holds(.follower),
             !hasFullBatch(settings)
         {
             if underWay == 0 { return earlier(link.nextWrite, renewals.due) }

@@ -91,8 +91,6 @@ struct Peer {
     var outbox = Outbox()
     var renewals = RenewalQueue()
     var resends = Resends()
-    /// Empty unless the peer is a relay.
-    var gate = ActionGate()
     /// Changes that were sent to the peer and are not acknowledged yet.
     var batches: [InFlightBatch] = []
     var sync: SyncRequest?

@@ -143,11 +143,8 @@ package struct Entries: Equatable, Sendable {
     package var buckets: [UInt16]
     /// All instances in `buckets`.
     package var instances: [Entry]
-    /// The sender's zone, if the receiver's `ActionGate` applies. A copy needs all actions at once.
-    package var zone: String?
 
-    package init(buckets: [UInt16] = [], instances: [Entry] = [], zone: String? = nil) {
-        self.zone = zone
+    package init(buckets: [UInt16] = [], instances: [Entry] = []) {
         self.buckets = buckets
         self.instances = instances
     }

@@ -25,10 +25,6 @@ package struct PeerReport: Equatable, Sendable {
     package var renewalsQueued = 0
     /// Results of checks and probes that wait to be sent again.
     package var resendsQueued = 0
-    /// Operator actions that wait for the registrations of their apps.
-    package var actionsHeld = 0
-    /// These actions, and the registrations that the node's zone may lack.
-    package var gateEntries = 0
     /// For how long the node has owed the response to a query for heartbeats.
     package var heartbeatLag: TimeSpan = .zero
     /// The age of the oldest write that the node has not acknowledged.

@@ -180,6 +180,7 @@ extension Node {
         _ = crashes.dropVerdict(on: slot)
         checks.forget(slot)
         cluster.forget(slot)
+        newest.remove(of: app) { $0 == slot }
         own.noteRemoved(slot)
         if let cancelled {
             removals.addCancel(

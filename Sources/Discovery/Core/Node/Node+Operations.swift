@@ -85,14 +85,9 @@ extension Node {
         }
         cost = 0
         while cost < Backlogs.bytesPerStep, let (id, request, _) = backlogs.entries.next() {
-            var differences = records.differences(
+            let differences = records.differences(
                 from: request.entries, bytesMax: settings.cluster.replyBytesMax,
                 withEvictions: !pauses.isJustOver(at: step.now), at: step.now)
-            if let zone = request.entries.zone {
-                differences.records.removeAll {
-                    cluster.divert($0.key, for: zone, registry, at: step.now)
-                }
-            }
             step.respond(to: id, .exchanged(.entries(differences), request.version))
             cost += request.entries.instances.count * Backlogs.bytesPerLookUp
             cost += differences.records.reduce(0) { $0 + $1.sizeEstimate }

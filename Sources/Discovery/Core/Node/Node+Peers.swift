@@ -73,7 +73,7 @@ extension Node {
             step.input.isCatchUp = isCatchUp
             let merged = merge(record, in: &step)
             if case .taken = merged { noteTaken(record.key, from: peer, in: &step) }
-            cluster.noteMerged(merged, record.key, from: peer, registry, at: step.now)
+            cluster.noteMerged(merged, record.key, from: peer, at: step.now)
         }
         if store.isOn { queueChanges(areCopied: step.input.isCatchUp, at: step.now) }
         step.input.isCatchUp = false
@@ -173,10 +173,6 @@ extension Node {
         // Anti-entropy finds what the response has no room for.
         func sendBack(_ record: Record) {
             if size >= bytesMax { return }
-            if !changes.isSameZone, cluster.divertForOtherZones(record.key, registry, at: step.now)
-            {
-                return
-            }
             reply.newer.append(record)
             size += record.sizeEstimate
         }
@@ -252,9 +248,6 @@ extension Node {
         let merged = merge(record, in: &step)
         switch merged {
         case .taken:
-            if let state = record.state, state.status == .up, state.health?.state != .critical {
-                cluster.noteRegistration(of: record.key, origin: record.origin, at: step.now)
-            }
             let priority: Outbox.Priority = record.state == nil ? .withdrawal : .registration
             cluster.replicate([record.key], as: priority, from: sender, at: step.now)
         case .same where record.kind != .evicted:

@@ -56,6 +56,7 @@ extension Node {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
         }
         publish(app, version: record.version, in: &step)
+        noteRegistration(of: slot, in: step)
         regrade(slot, in: &step)
         queueCopies(of: instance, in: app)
         commitConsequences(in: &step)
@@ -108,6 +109,7 @@ extension Node {
         registry.setAmendment(state.amendment, of: slot)
         registry.setOrderVersions(state.orderVersions, of: slot)
         commit(.write(record, state, spec, servingSince: start), to: slot, in: &step)
+        if isNewProcess { noteRegistration(of: slot, in: step) }
         if hasNewLease || hasNewChecks { regrade(slot, in: &step) }
     }
 

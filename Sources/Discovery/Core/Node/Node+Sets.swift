@@ -17,11 +17,11 @@ extension Node {
             }
             let changed = plans.compactMap { carryOut($0, request, in: &step) }
             if request.sender.isClient {
-                for key in changed {
-                    cluster.noteUpdate(
-                        of: key, mayWait: request.check == nil, registry, at: step.now)
-                }
                 cluster.replicate(changed, as: .withdrawal, for: id, in: &step)
+                // All changes are of one app. A client that reports a check is no operator.
+                if request.check == nil, let key = changed.first(where: registry.isAction) {
+                    followAction(key, at: step.now)
+                }
             } else {
                 cluster.replicate(changed, as: .withdrawal, from: request.sender, at: step.now)
                 step.respond(to: id, .done)

@@ -12,9 +12,6 @@ extension Node {
             // nothing.
             if case .taken = merged {
                 overruleLegacyWrite(of: record.key, in: &step)
-                if registration.sender == .ownZone {
-                    cluster.noteRegistration(of: record.key, at: step.now)
-                }
                 cluster.replicate([record.key], from: registration.sender, at: step.now)
             }
             return step.respond(to: id, .done)
@@ -39,12 +36,8 @@ extension Node {
         }
         // A registration with a basis is an update, such as a maintenance.
         let priority: Outbox.Priority = registration.basis == nil ? .registration : .withdrawal
-        if registration.basis == nil {
-            cluster.noteRegistration(of: registration.key, at: step.now)
-        } else {
-            cluster.noteUpdate(of: registration.key, registry, at: step.now)
-        }
         cluster.replicate(keys, as: priority, for: id, in: &step)
+        if registration.basis != nil { followAction(registration.key, at: step.now) }
     }
 
     private mutating func inheritOrders(for registration: Registration, in step: inout Step) {

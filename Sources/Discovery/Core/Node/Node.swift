@@ -27,6 +27,7 @@ package struct Node {
     var ttlSweep = Sweep()
     var watches: Watches
     var cluster: Cluster
+    var newest = NewestInstances()
     var own: SelfRegistration
     var store: StoreQueue
     var restoration = Restoration()

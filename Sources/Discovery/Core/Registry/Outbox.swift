@@ -9,8 +9,8 @@ struct Outbox {
         case rule
         /// What may take an instance out of the lists: a deregistration, a failure, an update.
         case withdrawal
-        /// A registration that an operator action waits for.
-        case prerequisite
+        /// A registration that follows an operator action; see `NewestInstances`.
+        case follower
         case registration
         /// Large records of any priority wait here, so that small ones do not wait for them.
         case large

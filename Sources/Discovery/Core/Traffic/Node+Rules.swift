@@ -106,7 +106,8 @@ extension Node {
         _ = mergeRule(record, rule, in: &step)
         var report = report
         report.isStored = store.isOn ? false : nil
-        let waiting = cluster.replicate(report, for: id, registry, in: &step)
+        let waiting = cluster.replicate(report, for: id, in: &step)
+        followAction(record.key, at: step.now)
         if store.isOn { store.append(record.key, waiting: waiting, since: step.now) }
     }
 }

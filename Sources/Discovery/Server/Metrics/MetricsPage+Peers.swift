@@ -55,14 +55,15 @@ extension MetricsPage {
                 help: "Time since the last response of the peer.",
                 labels: labels, Int(silence / TimeSpan.millisecond))
         }
+        // No action is held back, but released series stay.
         let queues = [
             ("write", peer.writesQueued), ("renewal", peer.renewalsQueued),
-            ("resend", peer.resendsQueued), ("action", peer.actionsHeld),
+            ("resend", peer.resendsQueued), ("action", 0),
         ]
         for (kind, count) in queues {
             text.gauge(
                 "discovery_peer_queue",
-                help: "Writes, renewals, resends or operator actions that wait for the peer.",
+                help: "Writes, renewals or resends that wait for the peer.",
                 labels: ["peer": peer.address, "zone": peer.zone, "kind": kind], count)
         }
         text.gauge(

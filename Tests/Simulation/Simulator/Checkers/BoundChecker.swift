@@ -48,11 +48,6 @@ final class BoundChecker: Checker {
                 return "\(host.name) has \(peer.resendsQueued) resends for \(peer.address) of "
                     + "\(own.node.instanceCount) instances"
             }
-            // The limit of an outbox holds for the recent registrations, and for what is held. The
-            // last action that is held may take all recent registrations with it.
-            if peer.gateEntries > 3 * cluster.outboxMax + 2 {
-                return "\(host.name) has \(peer.gateEntries) entries in the gate of \(peer.zone)"
-            }
             // An instance may be queued as urgent, as a heartbeat and as a query.
             if peer.renewalsQueued > 3 * own.node.instanceCount {
                 return "\(host.name) has \(peer.renewalsQueued) renewals for \(peer.address) of "

@@ -63,7 +63,7 @@ final class LoopChecker: Checker {
         case .noted(let host, .survivedCancel(let instance)),
             .noted(let host, .reinstated(let instance)):
             written[holder(host, instance.key), default: 0] += 1
-        // Another zone may ask any node for the update.
+        // The update may have waited in a backlog of the node.
         case .noted(let host, .added(let instance)), .noted(let host, .replaced(let instance)):
             guard instance.ownStatus != .up else { break }
             withdrawals[host.index, default: [:]][instance.key.app, default: 0] += 1

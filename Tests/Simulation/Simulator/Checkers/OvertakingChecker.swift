@@ -1,77 +1,104 @@
 import DiscoveryCore
 import DiscoveryGoNodes
 
-/// Checks that a node sends another zone a drain or a traffic rule only after the registrations
-/// that it had accepted for the same app.
+/// Checks that a drain or a traffic rule overtakes the registrations that wait for another zone,
+/// and that the app's own registrations follow a drain ahead of all others.
 final class OvertakingChecker: Checker {
     let name = "overtaking"
 
     /// With these faults, a node may drop a write, forget a zone, or replicate as bilibili does.
     static let unjudged: Set<FaultKind> = [
-        .goNodes, .releases, .tightLimits, .garbage, .fewSeeds, .balancer, .orders,
+        .goNodes, .releases, .tightLimits, .garbage, .fewSeeds, .balancer, .orders, .oldStores,
     ]
 
-    /// A registration that one zone has not acknowledged.
-    private struct Debt {
-        let write: SourceWrite
-        let zone: String
+    /// What a process has yet to send to one zone.
+    private struct Backlog {
+        /// The registrations of its clients, and whether each has to follow a drain.
+        var registrations: [InstanceKey: Bool] = [:]
+        /// The rules that it has taken, and whether mere registrations have been sent since.
+        var rules: [InstanceKey: Bool] = [:]
     }
 
-    /// By host.
-    private var debts: [Int: [Debt]] = [:]
-    /// By host and rule: when the node last took another version of the rule.
-    private var given: [Int: [InstanceKey: TimeSpan]] = [:]
+    /// By host and zone.
+    private var backlogs: [Int: [String: Backlog]] = [:]
+    /// The apps that have had an operator action, each with the host that has taken it.
+    private var actedOn: Set<[AppKey: Int]> = []
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
-        case .started(let host): (debts[host.index], given[host.index]) = ([], [:])
+        case .started(let host): backlogs[host.index] = [:]
         case .wrote(let write):
-            debts[write.host]?.removeAll { $0.write.key == write.key }
-            guard write.kind == .register else { break }
-            let own = Host.zoneName(world.hosts[write.host].zone)
-            for peer in write.healthy where peer.isTarget && peer.zone != own {
-                debts[write.host]?.append(Debt(write: write, zone: peer.zone))
+            if write.kind == .set { actedOn.insert([write.key.app: write.host]) }
+            for zone in otherZones(of: world.hosts[write.host], among: write.healthy) {
+                backlogs[write.host]?[zone, default: Backlog()].registrations[write.key] =
+                    write.kind == .register ? false : nil
             }
-        case .noted(let host, .ruleChanged(let subject, _)):
-            given[host.index]?[subject.key] = world.now
-        case .replied(let host, let call, let answer):
-            guard case .exchanged(.changes) = answer.outcome,
-                let (zone, records) = sent(by: call, world)
-            else { break }
-            debts[host.index]?.removeAll { debt in
-                debt.zone == zone && records.contains { $0.key == debt.write.key }
-            }
+        case .noted(let host, .ruleChanged(let subject, let rule)):
+            note(rule, about: subject, at: host, world)
         case .sent(let host, let call):
-            guard let (zone, records) = sent(by: call, world) else { break }
-            return records.lazy.compactMap { self.judge($0, from: host, to: zone, world) }.first
+            guard case .exchange(.changes(let changes)) = call.request, !changes.isSameZone,
+                let peer = world.host(at: call.address)
+            else { break }
+            return judge(changes.records, from: host, to: peer.zoneName, world)
         default: break
         }
         return nil
     }
 
-    private func sent(by call: NodeCall, _ world: World) -> (zone: String, records: [Record])? {
-        guard case .exchange(.changes(let changes)) = call.request, !changes.isSameZone,
-            let target = world.host(at: call.address)
-        else { return nil }
-        return (Host.zoneName(target.zone), changes.records)
+    private func otherZones(of host: Host, among peers: [PeerReport]) -> [String] {
+        peers.filter { $0.isTarget && $0.isReachable && $0.zone != host.zoneName }.map(\.zone)
     }
 
-    private func judge(_ record: Record, from host: Host, to zone: String, _ world: World)
+    private func note(
+        _ rule: OperatorRule, about subject: OperatorRule.Subject, at host: Host, _ world: World
+    ) {
+        guard world.actingHost === host else { return }
+        actedOn.insert([subject.key.app: host.index])
+        let peers = host.own?.node.peerReports(at: host.clock.moment(at: world.now)) ?? []
+        for zone in otherZones(of: host, among: peers) {
+            var backlog = backlogs[host.index]?[zone] ?? Backlog()
+            backlog.rules[subject.key] = false
+            // A traffic rule may keep an instance out before its review has shown that, and the
+            // registration of a failing instance is as urgent as a drain.
+            if case .drain(let drained) = subject, !rule.isEnd,
+                world.options.faults.isDisjoint(with: [.traffic, .checks, .kills])
+            {
+                for key in backlog.registrations.keys
+                where key.app == drained.app && world.instance(key, on: host)?.status == .up {
+                    backlog.registrations[key] = true
+                }
+            }
+            backlogs[host.index]?[zone] = backlog
+        }
+    }
+
+    private func judge(_ records: [Record], from host: Host, to zone: String, _ world: World)
         -> String?
     {
-        guard record.rule?.isEnd == false, record.origin.elementsEqual(host.address.utf8),
-            let time = given[host.index]?[record.key],
-            world.now - time < record.rule?.length ?? .zero
-        else { return nil }
-        let overtaken = debts[host.index]?.first { debt in
-            guard debt.zone == zone, debt.write.time < time, debt.write.key.app == record.key.app,
-                let held = world.instance(debt.write.key, on: host)
-            else { return false }
-            return held.version == debt.write.version && held.status == .up
+        guard var backlog = backlogs[host.index]?[zone], !records.isEmpty else { return nil }
+        defer { backlogs[host.index]?[zone] = backlog }
+        let followers = backlog.registrations.filter { key, follows in
+            follows && world.instance(key, on: host) != nil
         }
-        return overtaken.map {
-            "\(host.name) sends \(zone) a rule before the registration of "
-                + Names.text($0.write.key)
+        let isOrdinary = records.allSatisfy { record in
+            backlog.registrations[record.key] == false && record.state?.amendment == nil
         }
+        for record in records {
+            backlog.registrations[record.key] = nil
+            if backlog.rules.removeValue(forKey: record.key) == true,
+                record.origin.elementsEqual(host.address.utf8)
+            {
+                return "\(host.name) has let a rule wait behind registrations for \(zone)"
+            }
+        }
+        guard isOrdinary else { return nil }
+        backlog.rules = backlog.rules.mapValues { _ in true }
+        // An update that takes an instance out is followed by its app's registrations too.
+        if followers.isEmpty
+            || records.contains(where: { actedOn.contains([$0.key.app: host.index]) })
+        {
+            return nil
+        }
+        return "\(host.name) sends \(zone) other registrations before those of a drained app"
     }
 }

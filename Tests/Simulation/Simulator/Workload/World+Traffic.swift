@@ -40,6 +40,14 @@ extension FaultPlan {
         } + drawShapingRules(options)
     }
 
+    /// Takes out the version that busy providers register next, at a node of their zone.
+    static var rollback: Fault {
+        var rule = OperatorRule(length: OperatorRule.endless)
+        rule.split = Split(by: .version, [Split.Share(value: Array("r2".utf8), percent: 0)])
+        rule.reason = Array("rollback".utf8)
+        return .steer(0, TrafficRequest(.split(Names.app(0)), rule, isForced: true))
+    }
+
     /// Splits and warm-ups, in two worlds of three. A provider's version is its revision.
     private func drawShapingRules(_ options: Options) -> [(TimeSpan, Fault)] {
         var random = SplitMix64(seed: options.seed, stream: 67)
@@ -74,9 +82,7 @@ extension World {
         trace.add(now, host.name, request.rule.isEnd ? "ends" : "orders", request.subject.name)
         see(.steering(request))
         lastChange = now
-        var batch = Batch()
-        batch.inputs.append(.requested(World.operatorRequest, .steer(request)))
-        step(host, batch)
+        take(.steer(request), at: host)
     }
 
     /// Whether a node that drops traffic orders runs, and so may keep them from others.

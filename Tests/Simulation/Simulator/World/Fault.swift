@@ -222,7 +222,9 @@ struct FaultPlan {
             let step = random.time(10 * TimeSpan.minute...20 * TimeSpan.hour)
             add(end / 15, .stepWall(host, by: step))
             add(end * 2 / 5, .stepWall(host, by: -step))
-        case .thinLinks: add(end / 4, .thinLinks)
+        case .thinLinks:
+            add(end / 4, .thinLinks)
+            if options.faults.contains(.traffic) { add(end * 3 / 4, Self.rollback) }
         case .lostStores: add(from, .loseStore(host))
         case .brokenNode:
             for (time, fault) in Self.drawDefect(of: host, until: end, &random) { add(time, fault) }

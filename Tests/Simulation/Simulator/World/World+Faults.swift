@@ -79,9 +79,15 @@ extension World {
             Names.text(key) + (length.map { " for \(Trace.text($0)) s" } ?? ""))
         see(.ordered(key, length: length))
         lastChange = now
+        take(.drain(request), at: host)
+    }
+
+    func take(_ action: Operation, at host: Host) {
         var batch = Batch()
-        batch.inputs.append(.requested(World.operatorRequest, .drain(request)))
+        batch.inputs.append(.requested(World.operatorRequest, action))
+        actingHost = host
         step(host, batch)
+        actingHost = nil
     }
 
     /// Gives a host a new revision of a scheduler file. An older revision that comes late does not

@@ -39,6 +39,8 @@ package final class World {
     var stepCount = 0
     /// The write that a node is taking right now.
     var writing: Writing?
+    /// The host that is taking an operator's drain or traffic rule right now.
+    var actingHost: Host?
 
     package struct Failure: Error, Sendable {
         package let check: String

@@ -52,7 +52,7 @@ enum Schema {
     enum Entries: UInt8, ProtobufField {
         case buckets = 1
         case entries = 2
-        case zone = 3
+        // 3 was the sender's zone.
     }
 
     enum Entry: UInt8, ProtobufField {

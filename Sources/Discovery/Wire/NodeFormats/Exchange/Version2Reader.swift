@@ -139,7 +139,6 @@ struct Version2Reader {
             case .buckets: entries.buckets += try value.packedVarints(UInt16.self, bytes)
             case .entries:
                 if let entry = try entry(value.reader(), bytes) { entries.instances.append(entry) }
-            case .zone: entries.zone = try name(value, bytes)
             }
         }
         return entries

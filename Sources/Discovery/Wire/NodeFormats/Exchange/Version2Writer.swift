@@ -116,7 +116,6 @@ enum Version2Writer {
                 out.append(Schema.Entry.digest, fixed64: entry.digest)
             }
         }
-        if let zone = entries.zone { out.append(Schema.Entries.zone, bytes: zone.utf8) }
     }
 
     private static func append(_ reply: ChangesReply, to out: inout [UInt8]) {
