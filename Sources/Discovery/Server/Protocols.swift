@@ -49,6 +49,11 @@ package struct Protocols: Equatable, Sendable {
         one.all.elementsEqual(other.all) { $0.isEqual(to: $1) }
     }
 
+    /// `consul.addresses` describes the network, so it holds for the instances of all protocols.
+    var addressesOverlap: Bool {
+        all.contains { ($0 as? ConsulProtocol)?.addressesOverlap == true }
+    }
+
     /// The ports of single protocols over HTTP. `index` is a position in `all`.
     var ownListeners: [(index: Int, endpoint: Endpoint)] {
         all.enumerated().compactMap { index, served in

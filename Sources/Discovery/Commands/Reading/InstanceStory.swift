@@ -72,8 +72,9 @@ struct InstanceStory {
         let silent = instance.silentMilliseconds / 1000
         if instance.isSuperseded {
             return
-                "\(hostname) is unlisted, because another instance of the app stands for the same "
-                + "provider. One of the two is a mirrored copy."
+                "\(hostname) is an unlisted copy, because its provider has its own registration, or "
+                + "a newer copy. If the provider has gone back to the mirrored registry, deregister "
+                + "it here."
         }
         if let finding = instance.critical {
             let state = instance.state ?? "critical"

@@ -60,9 +60,7 @@ extension Node {
         if old.key.isOfMachine {
             consequences.append(.machine(old.key, [old.content, new.content], news: change.news))
         }
-        if new.version != old.version || new.isCritical != old.isCritical || change.record != nil {
-            queueCopies(of: old, new, in: app)
-        }
+        if new.version != old.version || change.record != nil { queueCopies(of: old, new, in: app) }
     }
 
     private mutating func store(

@@ -97,6 +97,7 @@ extension Node {
         {
             record.silence = leases.heartbeats.age(of: stored, at: step.now)
         }
+        let succeedsCopy = mayDeclare && registry.hasServingCopy(of: key, state.content)
         let invalid = mayDeclare ? rejection(of: spec.declared, state) : nil
         if let rejection = invalid ?? put(record, state, spec, in: &step) {
             step.recordRejection(rejection, of: key, version: version)
@@ -105,9 +106,7 @@ extension Node {
         guard let slot = stored ?? registry.find(key) else { return nil }
         if let channel = registration.channel { watchPorts(of: slot, on: channel, at: step.now) }
         if mayDeclare {
-            if !succeedsServingCopy(slot) {
-                checks.holdUntilFirstPass(of: slot, except: passed, in: &step)
-            }
+            if !succeedsCopy { checks.holdUntilFirstPass(of: slot, except: passed, in: &step) }
             carryOutCheckActions(in: &step)
         }
         if stored == nil, checks.entries.hasHidden {

@@ -61,6 +61,7 @@ package struct Node {
             hashSeed: seed, buckets: settings.cluster.buckets, nodeID: id.rawValue,
             makeAttachment: makeAttachment)
         registry.traffic.format = scheduleFormat
+        registry.addressesOverlap = settings.addressesOverlap
         if settings.hasStore { registry.trackChanges() }
         removals = Removals(settings: settings, hashSeed: seed)
         leases = Leases(settings: settings, now: now)
@@ -196,6 +197,8 @@ package struct Node {
     private mutating func reconfigure(_ new: NodeSettings, in step: inout Step) {
         settings.pollHold = new.pollHold
         (settings.isolatesApps, successors.isolatesApps) = (new.isolatesApps, new.isolatesApps)
+        settings.addressesOverlap = new.addressesOverlap
+        setAddressesOverlap(new.addressesOverlap, in: &step)
         settings.cluster.comparisonInterval = new.cluster.comparisonInterval
         settings.cluster.outboxMax = new.cluster.outboxMax
         // If the zone has changed, the new seeds wait for a restart, as the zone does.

@@ -8,7 +8,7 @@ package struct Conditions: Equatable, Sendable {
     package var check: Health?
     /// The checks have been silent for `remove_after`.
     package var isHidden = false
-    /// Another instance is listed for the provider, and one of the two is a `MirroredCopy`.
+    /// The instance is a `MirroredCopy`, and the provider has its own registration or a newer copy.
     package var isSuperseded = false
     package var machine: MachineRecords?
     /// The key of the traffic rule that keeps the instance out: an evacuation of its zone or its
@@ -53,6 +53,8 @@ package enum Cause: Equatable, Sendable {
     case evacuation
     /// A split gives the subset of the instance 0 %.
     case split
+    /// See `Conditions.isSuperseded`.
+    case superseded
 
     package var name: String {
         switch self {
@@ -65,6 +67,7 @@ package enum Cause: Equatable, Sendable {
         case .machine: "machine"
         case .evacuation: "evacuation"
         case .split: "split"
+        case .superseded: "superseded"
         }
     }
 }
@@ -85,6 +88,7 @@ package struct Availability: Equatable, Sendable {
         if conditions.isDrained { causes.append(.drain) }
         if conditions.machine?.obstacle != nil { causes.append(.machine) }
         if let rule = conditions.exclusion { causes.append(rule.isOfSplit ? .split : .evacuation) }
+        if conditions.isSuperseded { causes.append(.superseded) }
         if conditions.health?.state == .warning { warning = conditions.health }
     }
 

@@ -25,7 +25,7 @@ package enum InstanceState: Int, CaseIterable, Comparable, Sendable {
             case .drain: min(state, .drained)
             case .evacuation: min(state, .evacuated)
             case .split: min(state, .excluded)
-            case .client, .maintenance, .override, .machine: min(state, .waiting)
+            case .client, .maintenance, .override, .machine, .superseded: min(state, .waiting)
             }
         }
     }

@@ -73,6 +73,8 @@ package struct NodeSettings: Sendable, Equatable {
     package var checkSocketsMax = 256
     /// Whether teams are kept apart, so that no address lets one app replace another's instance.
     package var isolatesApps = false
+    /// Whether one address may be another machine in each zone.
+    package var addressesOverlap = false
     /// False: declarations and marks are plain metadata, as in release 1.0. For the simulator.
     package var isHealthAware = true
 

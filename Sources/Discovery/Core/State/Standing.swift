@@ -10,7 +10,7 @@ package enum Standing: Sendable {
     case failingOpen
     /// A crash or a check keeps the instance out.
     case down
-    /// Its client, its machine or an operator keeps the instance out.
+    /// Its client, its machine or an operator keeps the instance out, or it is a superseded copy.
     case withdrawn
 
     package var isUp: Bool { self != .down && self != .withdrawn }
@@ -21,7 +21,7 @@ package enum Standing: Sendable {
             switch cause {
             case .evacuation, .split: break
             case .crash, .check: if isUp { self = .down }
-            case .client, .maintenance, .override, .drain, .machine: self = .withdrawn
+            case .client, .maintenance, .override, .drain, .machine, .superseded: self = .withdrawn
             }
         }
     }

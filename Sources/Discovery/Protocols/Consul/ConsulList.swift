@@ -163,7 +163,7 @@ struct ConsulList: ResponseEncoder, ListForm {
             switch cause {
             case .client: ConsulChecks(of: instance).status == .waiting
             case .maintenance, .crash, .check, .machine: true
-            case .drain, .evacuation, .split, .override: false
+            case .drain, .evacuation, .split, .override, .superseded: false
             }
         }
         guard isShown, !isForPeer, instance.hasEntry(facts) else { return false }

@@ -11,6 +11,8 @@ package struct ConsulProtocol: RegistryProtocol {
 
     package var listen: Endpoint? { settings.listen }
 
+    package var addressesOverlap: Bool { rule.addresses == .overlapping }
+
     package init(reading settings: inout some SettingsReader) {
         self.settings = ProtocolSwitch("consul", reading: &settings)
         rule = ConsulIDRule(

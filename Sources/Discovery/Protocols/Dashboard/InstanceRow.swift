@@ -70,6 +70,7 @@ struct InstanceRow {
             case .crash, .check: nil
             case .drain: "drain: \(text(drain?.drain.reason))"
             case .machine: "its machine is in maintenance or fails a check"
+            case .superseded: "its provider has its own registration, or a newer copy"
             case .evacuation, .split: instance.exclusion.flatMap(OperatorRule.Subject.init)?.name
             }
         }

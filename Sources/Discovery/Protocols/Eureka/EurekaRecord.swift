@@ -50,7 +50,7 @@ enum EurekaStatus: String, Codable, CaseIterable {
             let said = Self.own(of: instance).overridden(by: Self.override(of: instance))
             self = said == .up ? .outOfService : said
         case .crash, .check: self = .down
-        case .drain, .evacuation, .split, .maintenance, .machine: self = .outOfService
+        case .drain, .evacuation, .split, .maintenance, .machine, .superseded: self = .outOfService
         }
     }
 }

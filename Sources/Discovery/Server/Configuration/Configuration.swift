@@ -212,6 +212,7 @@ extension Configuration {
         tls = TLSSettings(reading: &reader)
         adminAccess = AdminSettings(reading: &reader, tls: tls, admission: admission, auth: auth)
         self.protocols = Protocols(protocols, reading: &reader)
+        node.addressesOverlap = self.protocols.addressesOverlap
         checkTLSOnly(&reader)
         readNodeMeta(&reader)
         scheduler = SchedulerSettings(reading: &reader, file: file)

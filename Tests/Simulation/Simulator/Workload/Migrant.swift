@@ -1,14 +1,15 @@
 import DiscoveryCore
 
 /// A provider that moves between another registry and this one. A mirror writes its copy at any
-/// node, in either of two zones, whatever the provider does meanwhile.
+/// node, in the provider's zone or in another, whatever the provider does meanwhile. The provider
+/// renews nothing, so its own registration fails after a few seconds.
 enum Migrant {
     enum Action: CaseIterable {
         case copy, copyToOtherZone, removeCopy, register, deregister
     }
 
     static let key = Names.instance(app: 96, zone: Host.zoneName(0), provider: 0)
-    static let copies = ["a", "b"].map { zone in
+    static let copies = [Host.zoneName(0), "b"].map { zone in
         let hostname = key.originalHostname + MirroredCopy.suffix(for: "source").utf8
         guard
             let copy = InstanceKey(
@@ -19,10 +20,10 @@ enum Migrant {
     }
 
     fileprivate static func registration(of key: InstanceKey) -> Operation {
-        let entry = InstanceContent.Entry(
-            key: Array(Declarations.leaseKey.utf8), value: Array(Declarations.permanent.utf8))
+        let profile = Profile(ttl: key.isOfCopy ? nil : 3, isPermanent: true)
         // Without an address, no node probes the instance.
-        let content = InstanceContent(region: [], version: [], addrs: [], metadata: [entry])
+        let content = InstanceContent(
+            region: [], version: [], addrs: [], metadata: profile.declared)
         guard let content else { preconditionFailure("the content is short") }
         return .register(Registration(key: key, content: content, status: .up))
     }

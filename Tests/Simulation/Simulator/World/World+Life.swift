@@ -69,6 +69,7 @@ extension World {
         settings.fetchAge = -TimeSpan.nanosecond
         settings.hasStore = options.faults.contains(.stores)
         settings.isHealthAware = host.release != .earlier
+        settings.addressesOverlap = options.seed.isMultiple(of: 2)
         settings.cluster.configured = seeds
         settings.cluster.buckets = World.bucketCount
         if options.faults.contains(.oldStores) {
