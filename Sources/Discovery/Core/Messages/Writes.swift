@@ -106,6 +106,8 @@ package struct SetRequest: Sendable {
         package var metadata: Metadata
         /// The version that the change was computed from, if any. Refused if there is another.
         package var basis: RecordVersion?
+        /// Whether the override in `metadata` is the instance's own report of its status.
+        package var isOwnReport = false
 
         package init(
             key: InstanceKey, status: InstanceStatus? = nil, metadata: Metadata = .unchanged

@@ -36,11 +36,20 @@ extension Node {
         if case .merged(let entries) = change.metadata {
             for entry in entries {
                 guard let kind = Orders.Kind(entry) else { continue }
-                log.give(kind, entry.value.isEmpty ? nil : entry.value, version: version)
+                let given = change.isOwnReport ? ownReportVersion(at: slot) : version
+                log.give(kind, entry.value.isEmpty ? nil : entry.value, version: given)
             }
         }
         let status = change.status ?? registry[slot].clientStatus
         return log.isEmpty || state.setOrders(log, clientStatus: status, settings)
+    }
+
+    /// An instance's own report outdoes only the operator actions that its node knows of. All reports
+    /// after one action get the same odd version, so the newest record decides between them.
+    private func ownReportVersion(at slot: Slot) -> RecordVersion {
+        let (held, known) = (registry[slot], registry.orderLog(of: slot).versions.override)
+        let isOperators = held.orders.override != nil && !held.content.hasOwnOverride
+        return RecordVersion((isOperators ? known.next : known).rawValue | 1)
     }
 
     /// Completes a newer record with the orders that it has missed. Returns true if there were any:

@@ -52,6 +52,9 @@ extension Node {
             }
             let old = registry[slot]
             if change.basis ?? old.version != old.version { return .refused(.changedMeanwhile) }
+            // An own report of a failure is ignored while an operator's override holds. It would take
+            // the place of that override, and end with the next eviction.
+            if change.isOwnFailureReport, old.content.hasOperatorOverride { continue }
             // A new version needs a new digest, which is computed from all bytes.
             cost += old.content.packed.count
             if change.metadata != .unchanged {

@@ -52,6 +52,9 @@ extension InstanceContent {
             ?? false
     }
 
+    /// Whether an operator's override keeps the instance out.
+    var hasOperatorOverride: Bool { Orders(self, nil).isOverriddenOut && !hasOwnOverride }
+
     /// The worst state that a Consul client has reported of its TTL checks.
     var reportedState: Health.State {
         let reports = value(for: Orders.reportsKey) ?? []
@@ -59,6 +62,16 @@ extension InstanceContent {
             let member = #""status":"\#(state.name)""#
             return reports.indices.contains { reports[$0...].starts(with: member.utf8) }
         } ?? .passing
+    }
+}
+
+extension SetRequest.Change {
+    /// Whether an instance reports of itself that it takes no traffic.
+    var isOwnFailureReport: Bool {
+        guard isOwnReport, case .merged(let entries) = metadata else { return false }
+        return entries.contains {
+            Orders.Kind($0) == .override && !$0.value.isEmpty && !$0.value.elementsEqual("UP".utf8)
+        }
     }
 }
 

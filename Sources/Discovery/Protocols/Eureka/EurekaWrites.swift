@@ -146,9 +146,10 @@ struct EurekaWrites {
         if isOwn && override != nil || instance.content.text(for: Orders.ownOverrideKey) != nil {
             entries.append(.init(Orders.ownOverrideKey, isOwn ? override?.rawValue ?? "" : ""))
         }
-        let change = SetRequest.Change(
+        var change = SetRequest.Change(
             key: instance.key, status: status == instance.clientStatus ? nil : status,
             metadata: .merged(entries))
+        change.isOwnReport = isOwn
         return .operation(.set(SetRequest(changes: [change])))
     }
 

@@ -37,6 +37,8 @@ final class OrderChecker: Checker {
     }
 
     private var tenants = Array(repeating: Expectation(), count: Tenant.count)
+    /// The hosts that have shown the operator's override of `Successor.overridden`.
+    private var overriding: Set<Int> = []
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
@@ -46,6 +48,7 @@ final class OrderChecker: Checker {
             }
             note(action, held: held, at: host, &tenants[tenant.index], world)
         case .stopped(let host):
+            overriding.remove(host.index)
             for index in tenants.indices {
                 let last = tenants[index].writes[host.index] ?? .min / 2
                 if world.now - max(last, host.resumed) < Self.syncTime || host.isPaused {
@@ -53,7 +56,8 @@ final class OrderChecker: Checker {
                 }
                 for kind in Orders.Kind.allCases { tenants[index].shown[kind]?.remove(host.index) }
             }
-        case .stepped(let host): return dropped(at: host, world)
+        case .stepped(let host):
+            return dropped(at: host, world) ?? replacedOverride(at: host, world)
         case .mustHaveConverged: return judge(world) ?? overriddenSuccessor(world)
         default: break
         }
@@ -100,6 +104,15 @@ final class OrderChecker: Checker {
             }
         }
         return nil
+    }
+
+    private func replacedOverride(at host: Host, _ world: World) -> String? {
+        guard let held = world.instance(Successor.overridden, on: host) else { return nil }
+        if held.orders.override == Successor.outOfService { overriding.insert(host.index) }
+        if held.orders.override == Successor.outOfService || !overriding.contains(host.index) {
+            return nil
+        }
+        return "\(host.name) lets an instance's own report replace an operator's override"
     }
 
     private func overriddenSuccessor(_ world: World) -> String? {

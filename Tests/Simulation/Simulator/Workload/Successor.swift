@@ -2,13 +2,18 @@ import DiscoveryCore
 
 /// Two processes with one key. The first sets an override for itself and dies, as a client of
 /// Eureka may. The second registers at a node that lacks the first, and must get traffic.
+///
+/// Another instance, `overridden`, reports the same of itself after an operator has taken it out.
 enum Successor {
-    enum Action { case overrideAndDie, register }
+    enum Action { case overrideAndDie, register, takeOut, reportDown }
 
     static let key = Names.instance(app: 97, zone: Host.zoneName(0), provider: 0)
 
+    static let overridden = Names.instance(app: 95, zone: Host.zoneName(0), provider: 0)
+    static let outOfService = Array("OUT_OF_SERVICE".utf8)
+
     /// Only the second process is permanent, which tells the two apart.
-    fileprivate static func registration(lease: String) -> Operation {
+    fileprivate static func registration(of key: InstanceKey, lease: String) -> Operation {
         let entry = InstanceContent.Entry(
             key: Array(Declarations.leaseKey.utf8), value: Array(lease.utf8))
         // Without an address, no node probes the instance.
@@ -17,25 +22,39 @@ enum Successor {
         return .register(Registration(key: key, content: content, status: .up))
     }
 
-    fileprivate static var ownOverride: Operation {
+    fileprivate static var operatorOverride: Operation {
+        let entries = SetRequest.Metadata.merged([Orders.Kind.override.entry(outOfService)])
+        return .set(SetRequest(changes: [.init(key: overridden, status: nil, metadata: entries)]))
+    }
+
+    fileprivate static func ownOverride(of key: InstanceKey) -> Operation {
         let down = Array("DOWN".utf8)
         let entries = [
             Orders.Kind.override.entry(down),
             .init(key: Array(Orders.ownOverrideKey.utf8), value: down),
         ]
-        return .set(SetRequest(changes: [.init(key: key, status: nil, metadata: .merged(entries))]))
+        var change = SetRequest.Change(key: key, status: nil, metadata: .merged(entries))
+        change.isOwnReport = true
+        return .set(SetRequest(changes: [change]))
     }
 }
 
 extension World {
     func carryOut(_ action: Successor.Action, at host: Host) {
-        guard takesOrders(host), instance(Successor.key, on: host) == nil else { return }
-        trace.add(now, host.name, "ordered", "\(action) \(Names.text(Successor.key))")
+        let key = [.takeOut, .reportDown].contains(action) ? Successor.overridden : Successor.key
+        guard takesOrders(host), (instance(key, on: host) != nil) == (action == .reportDown) else {
+            return
+        }
+        trace.add(now, host.name, "ordered", "\(action) \(Names.text(key))")
         lastChange = now
+        let permanent = Successor.registration(of: key, lease: Declarations.permanent)
         let operations =
             switch action {
-            case .overrideAndDie: [Successor.registration(lease: "30s"), Successor.ownOverride]
-            case .register: [Successor.registration(lease: Declarations.permanent)]
+            case .overrideAndDie:
+                [Successor.registration(of: key, lease: "30s"), Successor.ownOverride(of: key)]
+            case .register: [permanent]
+            case .takeOut: [permanent, Successor.operatorOverride]
+            case .reportDown: [Successor.ownOverride(of: key)]
             }
         for operation in operations {
             var batch = Batch()

@@ -77,7 +77,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case oldStores = "old-stores"
     /// The store of a running node is deleted.
     case lostStores = "lost-stores"
-    /// An instance dies with an override of its own, and has a `Successor`.
+    /// Instances set overrides for themselves; see `Successor`.
     case successors
     /// A `Migrant` and its mirror write at any node.
     case mirrors
@@ -270,8 +270,10 @@ struct FaultPlan {
             }
         case .successors:
             add(from, .successor(.overrideAndDie, host: host))
+            add(from, .successor(.takeOut, host: host))
             for host in hosts.indices {
                 add(random.time(from...until), .successor(.register, host: host))
+                add(random.time(from...until), .successor(.reportDown, host: host))
             }
         case .traffic:
             for (time, fault) in drawTrafficRules(options, &random) { add(time, fault) }
