@@ -7,6 +7,8 @@ extension Cluster {
         var unreachableZones: [String] = []
         /// Whether a node has left, and not only an address.
         var hasNode = false
+        /// Whether a node of another zone has been announced anew.
+        var hasArrival = false
     }
 
     private struct Member {
@@ -32,6 +34,10 @@ extension Cluster {
         (areMembersStale, refusedCount) = (false, 0)
         let members = announcedNodes(registry, own: own, &step.random)
         var departures = Departures()
+        departures.hasArrival = members.contains { member in
+            member.zone != zone
+                && !peers.contains { $0.address == member.address && $0.announced != nil }
+        }
         // A node that was killed and started in another zone is there twice, until a lease is over.
         var unknown = Dictionary(members.map { ($0.address, $0) }) {
             $0.version < $1.version ? $1 : $0

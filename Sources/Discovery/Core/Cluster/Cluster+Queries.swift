@@ -3,9 +3,9 @@
 extension Cluster {
     /// Called when the instances become overdue. Those of this zone, or of a zone without nodes, go
     /// first, because no horizon protects them.
-    mutating func queryRenewals(of slots: [Slot], _ registry: Registry, at now: Instant) {
+    mutating func queryRenewals(of slots: [Slot], _ leases: Leases, at now: Instant) {
         for peer in peers.indices {
-            queryRenewals(of: slots, at: peer, ownZoneAs: .urgent, registry, now: now)
+            queryRenewals(of: slots, at: peer, ownZoneAs: .urgent, leases, now: now)
         }
         let others = withholdingPeers.filter { peers[$0].target == nil && !lags($0, at: now) }
         queryRenewals(of: slots, at: others, now: now)
@@ -33,15 +33,14 @@ extension Cluster {
     /// A peer that is no target is asked only about the instances of its own zone, and not while
     /// the same queries wait for the relay there.
     mutating func queryRenewals(
-        of slots: [Slot], at peer: Int, ownZoneAs kind: RenewalQueue.Kind, _ registry: Registry,
+        of slots: [Slot], at peer: Int, ownZoneAs kind: RenewalQueue.Kind, _ leases: Leases,
         now: Instant
     ) {
         let (isTarget, there) = (peers[peer].target != nil, Array(peers[peer].zone.utf8))
         guard isTarget || peers[peer].isWitness && !lags(peer, at: now) else { return }
         let remote = slots.isEmpty ? [] : zones.dropFirst()
         for slot in slots {
-            let key = registry[slot].key
-            let home = key.packed[key.zone.range]
+            let home = leases.zone(of: slot)
             guard isTarget || home.elementsEqual(there) else { continue }
             queue(
                 slot, as: remote.contains { home.elementsEqual($0.utf8) } ? .query : kind,

@@ -74,7 +74,7 @@ extension Cluster {
             case .report: for slot in slots { peers[peer].resends.records.append(slot, since: now) }
             case .crash: for slot in slots { peers[peer].resends.verdicts.append(slot, since: now) }
             case .overdue:
-                queryRenewals(of: slots, at: peer, ownZoneAs: .query, records.registry, now: now)
+                queryRenewals(of: slots, at: peer, ownZoneAs: .query, records.leases, now: now)
             }
         }
         while work > 0, let position = peers[peer].resends.sweep.next() {

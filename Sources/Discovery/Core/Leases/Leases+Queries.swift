@@ -4,10 +4,13 @@ extension Leases {
 
     func isOverdue(_ slot: Slot) -> Bool { self[slot].state.rawValue >= State.overdue.rawValue }
 
+    /// See `Node.placeLease`.
+    func zone(of slot: Slot) -> [UInt8] { zoneNumbers[Int(self[slot].zone)] }
+
     /// The time up to which this node knows the heartbeats of the instance.
     func horizon(of slot: Slot, at now: Instant) -> Instant {
         if stability.horizons.isEmpty || heartbeats[slot].isHere { return now }
-        let zone = zoneNumbers[Int(self[slot].zone)]
+        let zone = zone(of: slot)
         return stability.horizons.first { $0.zone == zone }?.time ?? now
     }
 

@@ -119,11 +119,8 @@ struct Leases {
         heartbeats.track(slot, from: renewed, isHere: isHere)
         while leases.count <= Int(slot) { leases.append(Lease()) }
         precondition(leases[Int(slot)].state == .none, "the slot has a lease already")
-        let zoneIndex = zoneNumbers.number(of: zone)
-        if zoneIndex == zones.count { zones.append(Zone()) }
         leases[Int(slot)] = Lease(
-            zone: zoneIndex, state: .fresh, hasRenewed: hasRenewed, claim: claim)
-        zones[Int(zoneIndex)].count += 1
+            zone: join(zone), state: .fresh, hasRenewed: hasRenewed, claim: claim)
         count(slot, by: 1)
         wheel.catchUp(to: renewed)
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
@@ -140,6 +137,29 @@ struct Leases {
         grant(
             slot, zone: zone, declared, at: isNew ? now : heard.time, hasRenewed: old.hasRenewed,
             isHere: heard.isHere, claim: old.claim)
+    }
+
+    /// Counts the lease in another zone. One that has ended stays, because its zone has queued it.
+    mutating func move(_ slot: Slot, to zone: Span<UInt8>) {
+        let old = self[slot]
+        guard old.state == .fresh || old.state == .overdue else { return }
+        let new = join(zone)
+        change(slot) { $0.zone = new }
+        if old.state != .fresh { markTroubled(Int(new)) }
+        leave(Int(old.zone))
+    }
+
+    private mutating func join(_ zone: Span<UInt8>) -> UInt16 {
+        let number = zoneNumbers.number(of: zone)
+        if number == zones.count { zones.append(Zone()) }
+        zones[Int(number)].count += 1
+        return number
+    }
+
+    private mutating func leave(_ zone: Int) {
+        zones[zone].count -= 1
+        // The next check frees a troubled zone, after it has reported that the protection ended.
+        if zones[zone].count == 0, !zones[zone].isTroubled { free(zone) }
     }
 
     /// The hot path: one store while the instance is fresh. `renewed` is before now if the client
@@ -220,10 +240,7 @@ struct Leases {
         leases[index] = Lease()
         heartbeats.forget(slot)
         if !lengths.isEmpty { lengths[slot] = nil }
-        let zone = Int(lease.zone)
-        zones[zone].count -= 1
-        // The next check frees a troubled zone, after it has reported that the protection ended.
-        if zones[zone].count == 0, !zones[zone].isTroubled { free(zone) }
+        leave(Int(lease.zone))
     }
 
     /// Finds the overdue instances and the protected zones. Call before `nextEviction`.

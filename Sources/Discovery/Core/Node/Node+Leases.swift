@@ -29,6 +29,20 @@ extension Node {
             of: slot, registry, &leases, missesPeer: cluster.missesPeer, in: &step)
     }
 
+    /// Gives the lease the zone whose link its heartbeats depend on, for its horizon and for
+    /// self-preservation: the zone of the record's origin, if that is another zone than this node's.
+    /// Otherwise only the way from the zone where the instance is listed can break. The origin of an
+    /// update says nothing, because an operator may act in any zone.
+    mutating func placeLease(of slot: Slot) {
+        guard cluster.hasOtherZone, registry.amendments[slot] == nil,
+            case let held = registry[slot],
+            let origin = cluster.zone(ofOrigin: registry.origins[held.origin])
+        else { return }
+        let zone =
+            origin == settings.zone ? held.key.packed.copy(held.key.zone) : Array(origin.utf8)
+        leases.move(slot, to: zone.span)
+    }
+
     mutating func noteHorizons(at now: Instant) {
         leases.stability.noteHorizons(cluster.horizons(at: now))
     }
@@ -106,7 +120,7 @@ extension Node {
             registry.markUnsaved(slot)
         }
         if leases.newlyOverdue.isEmpty { return }
-        cluster.queryRenewals(of: leases.newlyOverdue, registry, at: now)
+        cluster.queryRenewals(of: leases.newlyOverdue, leases, at: now)
         for slot in leases.newlyOverdue {
             leases.noteOverdue(registry[slot].key, at: slot)
             let lastHeard = leases.heartbeats[slot].time

@@ -57,7 +57,12 @@ extension Node {
         }
     }
 
-    private mutating func nextOfSweep() -> Slot? { livenessSweep.next().map { Slot(UInt32($0)) } }
+    /// The origin of a record may have become a member after the record has arrived.
+    private mutating func nextOfSweep() -> Slot? {
+        guard let slot = livenessSweep.next().map({ Slot(UInt32($0)) }) else { return nil }
+        if leases[slot].state != .none { placeLease(of: slot) }
+        return slot
+    }
 
     mutating func reviewLostZones(in step: inout Step) {
         let zones = cluster.unreachedZones()

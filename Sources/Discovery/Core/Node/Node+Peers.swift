@@ -56,6 +56,7 @@ extension Node {
 
     mutating func noteMembers(after departures: Cluster.Departures, at moment: Moment) {
         let now = moment.monotonic
+        if departures.hasArrival { livenessSweep.begin(count: registry.slots.count) }
         if departures.hasNode {
             feed.noteDeparture(at: moment.wall)
             consumers.noteDeparture(at: now)

@@ -15,6 +15,7 @@ extension Node {
         }
         replace(slot, record, state, spec, in: &step)
         leases.renew(slot, at: step.now - record.silence, isHere: record.origin == own.origin)
+        placeLease(of: slot)
         noteSignOfLife(of: slot, in: &step)
         // A peer that has restarted registers the same content in a newer version. Consumers see
         // no change, but this node may call it again at once.
@@ -51,6 +52,7 @@ extension Node {
             slot, zone: zone, spec.declared, at: step.now - record.silence,
             hasRenewed: record.silence >= TimeSpan.second, isHere: record.origin == own.origin,
             claim: isAhead ? .nothing : .addressOrPlace)
+        placeLease(of: slot)
         if key.isOfNode { leases.setExemption(.node, of: slot) }
         if !spec.declaresNothing {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)

@@ -3,6 +3,9 @@ import DiscoveryCore
 /// Checks that a node protects its instances as soon as too many of them have missed renewals, and
 /// stops once they renew again, both overall and in each zone.
 ///
+/// An instance counts in the zone of the node that has taken its registration, or in its own zone if
+/// that node is near. No instance is evicted while its zone is protected.
+///
 /// Both are counted from what clients did, not from the node's own counts. If it is not certain
 /// that the node has heard of a renewal, the node may do either.
 final class ProtectionChecker: Checker {
@@ -16,14 +19,14 @@ final class ProtectionChecker: Checker {
     }
 
     private struct Holding {
-        var zones: [InstanceKey: String] = [:]
+        var keys: Set<InstanceKey> = []
         /// Instances that have renewed at the node. The silence of others need not lead to
         /// protection.
         var tried: Set<InstanceKey> = []
         /// Instances that newer ones have replaced. They count again only if they renew.
         var replaced: Set<InstanceKey> = []
         /// Instances that were removed lately. Until then they counted among the expected ones.
-        var removals: [(time: TimeSpan, zone: String)] = []
+        var removals: [(time: TimeSpan, zones: Set<String>)] = []
         var nextLook: TimeSpan = .zero
         /// When the node first answered a client. It evicts and protects nothing for one lease.
         var firstAnswer: TimeSpan?
@@ -35,6 +38,10 @@ final class ProtectionChecker: Checker {
     /// `taken` only if a node did.
     private var given: [InstanceKey: TimeSpan] = [:]
     private var taken: [InstanceKey: TimeSpan] = [:]
+    /// The zones of the nodes that have taken writes of each instance.
+    private var origins: [InstanceKey: Set<String>] = [:]
+    /// A node that first learns of an instance by an update does not know its origin.
+    private var updated: Set<InstanceKey> = []
     private var started: TimeSpan = .zero
     /// Since when so few instances are late that protection must end.
     private var calm: [Scope: TimeSpan] = [:]
@@ -69,7 +76,12 @@ final class ProtectionChecker: Checker {
                 }
                 taken[key] = request.sent
             }
-        case .noted(let host, let note): noted(note, host, world)
+        case .wrote(let write):
+            origins[write.key, default: []].insert(world.hosts[write.host].zoneName)
+            if write.kind == .set { updated.insert(write.key) }
+        case .noted(let host, let note):
+            defer { noted(note, host, world) }
+            return evictedDespiteProtection(note, host, world)
         case .stepped(let host): return judge(host, world)
         default: break
         }
@@ -92,15 +104,12 @@ final class ProtectionChecker: Checker {
 
     private func noted(_ note: Note, _ host: Host, _ world: World) {
         switch note {
-        case .added(let instance):
-            let key = instance.key
-            let zone = String(decoding: key.packed[key.zone.range], as: UTF8.self)
-            holdings[host.index]?.zones[key] = zone
+        case .added(let instance): holdings[host.index]?.keys.insert(instance.key)
         case .removed(let key), .evicted(let key, _, _), .evictedElsewhere(let key, _):
             holdings[host.index]?.tried.remove(key)
             holdings[host.index]?.replaced.remove(key)
-            if let zone = holdings[host.index]?.zones.removeValue(forKey: key) {
-                holdings[host.index]?.removals.append((world.now, zone))
+            if holdings[host.index]?.keys.remove(key) != nil {
+                holdings[host.index]?.removals.append((world.now, zones(of: key, at: host, world)))
             }
         case .superseded(let key, _): holdings[host.index]?.replaced.insert(key)
         case .protectionEntered(let scope, _, _, _): protected.insert(place(scope, host))
@@ -109,6 +118,24 @@ final class ProtectionChecker: Checker {
             calm[place(scope, host)] = nil
         default: break
         }
+    }
+
+    /// The zones in which the host may count the instance.
+    private func zones(of key: InstanceKey, at host: Host, _ world: World) -> Set<String> {
+        let listed = String(decoding: key.packed[key.zone.range], as: UTF8.self)
+        let zones = Set(origins[key, default: []].map { $0 == host.zoneName ? listed : $0 })
+        let knowsOrigins = world.options.faults.isDisjoint(with: [.goNodes, .fewSeeds, .releases])
+        return knowsOrigins && !zones.isEmpty && !updated.contains(key)
+            ? zones : zones.union([listed])
+    }
+
+    private func evictedDespiteProtection(_ note: Note, _ host: Host, _ world: World) -> String? {
+        guard case .evicted(let key, let silence, nil) = note, silence < world.options.ceiling,
+            zones(of: key, at: host, world).allSatisfy({
+                protected.contains(Scope(host: host.index, zone: $0))
+            })
+        else { return nil }
+        return "\(host.name) evicts \(Names.text(key)), though it protects the zone of its origin"
     }
 
     private func place(_ scope: ProtectionScope, _ host: Host) -> Scope {
@@ -167,15 +194,18 @@ final class ProtectionChecker: Checker {
         let last = world.now - missed - slack - 2 * world.longestTransit
         let newest = max(whole ?? .max, world.now - missed + ProtectionChecker.spreading)
         var counts: [String: Count] = ["": Count()]
-        for (key, zone) in holding.zones where !key.isOfNode {
+        var uncertain: Set<String> = []
+        for key in holding.keys where !key.isOfNode {
             var count = Count(expected: 1)
             if let sign = given[key], sign < last, holding.tried.contains(key) { count.silent = 1 }
             if holding.replaced.contains(key) { (count.silent, count.replaced) = (0, 1) }
             if taken[key] ?? .min < newest { count.perhapsLate = 1 }
             counts["", default: Count()].add(count)
-            counts[zone, default: Count()].add(count)
+            let zones = zones(of: key, at: host, world)
+            if zones.count > 1 { uncertain.formUnion(zones) }
+            for zone in zones { counts[zone, default: Count()].add(count) }
         }
-        for zone in counts.keys.sorted() {
+        for zone in counts.keys.sorted() where !uncertain.contains(zone) {
             guard let count = counts[zone] else { continue }
             let scope = Scope(host: host.index, zone: zone)
             if protected.contains(scope) {
@@ -197,7 +227,7 @@ final class ProtectionChecker: Checker {
         let window = world.options.lease / 3 + ProtectionChecker.slack
         holdings[host.index]?.removals.removeAll { world.now - $0.time > window }
         let removed = holdings[host.index]?.removals.count {
-            scope.zone.isEmpty || $0.zone == scope.zone
+            scope.zone.isEmpty || $0.zones.contains(scope.zone)
         }
         let expected = count.expected + (removed ?? 0)
         guard count.silent > ProtectionChecker.allowed(of: expected),

@@ -10,11 +10,14 @@ extension World {
         for index in 0..<options.providers {
             var random = SplitMix64(seed: options.seed, stream: 1_000 + UInt64(index))
             let drawn = random.number(0...options.nodes.count - 1)
-            let home = options.isBusy(provider: index) ? 0 : drawn
+            var home = options.isBusy(provider: index) ? 0 : drawn
             // A few providers register in another zone than that of the node they ask. Not if there
             // are Go nodes, because those do not pass on the renewals of such instances.
             let isAstray = random.chance(50) && options.goNodes.isEmpty
-            let zone = isAstray ? random.number(0...options.nodes.count - 1) : home
+            var zone = isAstray ? random.number(0...options.nodes.count - 1) : home
+            if options.faults.contains(.farClients) {
+                (home, zone) = (index < 3 ? 1 : 0, index < 2 ? 1 : 0)
+            }
             let app = random.number(0...options.apps - 1)
             let near = hosts.filter { $0.zone == home }
             let kind = Int((options.seed &+ UInt64(index)) % UInt64(Profile.all.count))

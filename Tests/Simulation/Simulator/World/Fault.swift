@@ -81,6 +81,9 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case successors
     /// A `Migrant` and its mirror write at any node.
     case mirrors
+    /// The second zone has three providers, of which one is listed in the first zone. The two zones
+    /// are cut apart for longer than a lease.
+    case farClients = "far-clients"
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -95,7 +98,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     static let drawnTogether = allCases.filter {
         ![.startupProtection, .schedules, .releases, .orders, .traffic, .outages].contains($0)
             && ![.slowLinks, .brokenNode, .correctedClock, .thinLinks].contains($0)
-            && ![.oldStores, .lostStores, .successors, .mirrors].contains($0) && !asked.contains($0)
+            && ![.oldStores, .lostStores, .successors, .mirrors, .farClients].contains($0)
+            && !asked.contains($0)
             && !ofHealth.contains($0)
     }
 
@@ -166,8 +170,10 @@ struct FaultPlan {
         faults = options.script
         for (index, kind) in FaultKind.allCases.enumerated() where options.faults.contains(kind) {
             var random = SplitMix64(seed: options.seed, stream: 100 + UInt64(index))
-            let isSingle = [.outages, .brokenNode, .correctedClock, .thinLinks, .successors]
-                .contains(kind)
+            let isSingle = [
+                .outages, .brokenNode, .correctedClock, .thinLinks, .successors, .farClients,
+            ]
+            .contains(kind)
             for _ in 0..<(isSingle ? 1 : options.faultsEach) { draw(kind, &random) }
         }
     }
@@ -225,6 +231,9 @@ struct FaultPlan {
         case .thinLinks:
             add(end / 4, .thinLinks)
             if options.faults.contains(.traffic) { add(end * 3 / 4, Self.rollback) }
+        case .farClients:
+            add(end / 4, .cutZone(from: 0, to: 1, isCut: true))
+            add(end / 4, .cutZone(from: 1, to: 0, isCut: true))
         case .lostStores: add(from, .loseStore(host))
         case .brokenNode:
             for (time, fault) in Self.drawDefect(of: host, until: end, &random) { add(time, fault) }

@@ -108,6 +108,12 @@ package struct Options: Sendable {
         {
             addThinLinks(&thin)
         }
+        var far = SplitMix64(seed: seed, stream: 21)
+        if nodes.count > 1, !faults.isEmpty,
+            faults.isDisjoint(with: [.thinLinks, .brokenNode, .correctedClock]), far.chance(30)
+        {
+            addFarClients()
+        }
         var disks = SplitMix64(seed: seed, stream: 20)
         if faults.contains(.stores), goNodes.isEmpty, faults.isDisjoint(with: Self.hidingStores) {
             for kind in [.oldStores, .lostStores] as [FaultKind] where disks.chance(250) {
@@ -134,6 +140,14 @@ package struct Options: Sendable {
         link.bytesPerSecondWhileThin = random.number(150...600)
         seconds = max(seconds, random.number(100...180))
         changeInterval = random.number(60...200) * TimeSpan.second
+    }
+
+    /// So few providers are behind the cut that only their zone is protected.
+    private mutating func addFarClients() {
+        faults = faults.intersection([.stores, .drift, .duplication]).union([.farClients])
+        (goNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
+        (providers, watchers, seconds) = (30, min(watchers, 3), 130)
+        changeInterval = 10 * TimeSpan.minute
     }
 
     /// Beside thin links, most providers are in the first zone and write all the time. The other
@@ -248,6 +262,9 @@ package struct Options: Sendable {
         case .thinLinks:
             if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
             addThinLinks(&random)
+        case .farClients:
+            if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
+            addFarClients()
         case .kills: if random.chance(500) { faults.formIntersection(CrashChecker.healthy) }
         default: break
         }

@@ -41,11 +41,13 @@ extension World {
     /// A heartbeat that has waited for a thin link looks younger by up to this time.
     var longestTransit: TimeSpan { slowLinks?.longestTransit ?? .zero }
 
-    /// Whether the host's queries for heartbeats have been held up by a thin link for a second.
+    /// Whether the host's queries for heartbeats have been held up for a second: by a thin link, or
+    /// by a cut that is too young to be told from a thin link.
     func awaitsHeartbeats(_ host: Host) -> Bool {
-        guard options.faults.contains(.thinLinks), let own = host.own else { return false }
-        return own.node.peerReports(at: host.clock.moment(at: now)).contains {
+        let isThin = options.faults.contains(.thinLinks)
+        return host.own?.node.peerReports(at: host.clock.moment(at: now)).contains {
             $0.zone != host.zoneName && $0.heartbeatLag > TimeSpan.second
-        }
+                && (isThin || $0.silence ?? .max < 25 * TimeSpan.second)
+        } == true
     }
 }
