@@ -18,6 +18,11 @@ struct Resends {
     @inline(__always)
     var isGathering: Bool { !buckets.isEmpty || sweep.isRunning }
 
+    /// The tombstones still go to the peer, so that it need not get them again as the next relay.
+    mutating func dropObservations() {
+        self = Resends(tombstones: tombstones, tombstonesFor: tombstonesFor)
+    }
+
     mutating func add(buckets more: some Sequence<Int>) {
         for bucket in more { buckets[bucket] = true }
     }
