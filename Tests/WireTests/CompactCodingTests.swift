@@ -39,11 +39,28 @@ struct CompactCodingTests {
         #expect(throws: Rejection.self) { try ExchangeReader.exchange(written.span) }
     }
 
+    private static var lineage: Lineage {
+        var lineage = Lineage()
+        (lineage.forgottenUntil, lineage.formerName) = (RecordVersion(7), "shop")
+        lineage.lacksHistory = true
+        lineage.unconfirmed = UnconfirmedStore(since: WallTime(5), knownUntil: RecordVersion(4))
+        return lineage
+    }
+
+    @Test func `the requests that move records carry the sender's lineage`() throws {
+        var (changes, entries) = (Changes(isSameZone: true), Entries(buckets: [1]))
+        (changes.lineage, entries.lineage) = (Self.lineage, Self.lineage)
+        for exchange in [Exchange.changes(changes), .entries(entries)] {
+            var written: [UInt8] = []
+            ExchangeWriter.append(exchange, in: .v2, to: &written)
+            #expect(try ExchangeReader.exchange(written.span) == exchange)
+        }
+    }
+
     @Test func `a response describes the responder's links`() throws {
         var (reply, written) = (ChangesReply(), [UInt8]())
         (reply.unsteady, reply.isStuttering, reply.backlogZones) = (["d2:1", "d3:1"], true, ["z"])
-        reply.forgottenUntil = RecordVersion(7)
-        (reply.formerName, reply.lacksHistory, reply.lacksRemovals) = ("shop", true, true)
+        (reply.lineage, reply.lacksRemovals) = (Self.lineage, true)
         ExchangeWriter.append(ExchangeReply.changes(reply), in: .v2, to: &written)
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }

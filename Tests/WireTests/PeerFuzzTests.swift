@@ -56,7 +56,11 @@ import Testing
         switch exchange {
         case .changes(var changes):
             changes.unreadable = []
+            if changes.lineage?.formerName == "" { changes.lineage?.formerName = nil }
             return .changes(changes)
+        case .entries(var entries):
+            if entries.lineage?.formerName == "" { entries.lineage?.formerName = nil }
+            return .entries(entries)
         default: return exchange
         }
     }
@@ -74,7 +78,7 @@ import Testing
             changes.missedZones.removeAll(where: \.isEmpty)
             changes.unsteady.removeAll(where: \.isEmpty)
             changes.backlogZones.removeAll(where: \.isEmpty)
-            if changes.formerName == "" { changes.formerName = nil }
+            if changes.lineage.formerName == "" { changes.lineage.formerName = nil }
             return .changes(changes)
         case .events(let events) where version == .v1:
             return .events(events.filter(\.kind.isInVersion1))

@@ -141,6 +141,7 @@ package final class Store {
             marker.remove()
             remedy = nil
         }
+        hasSetAside = false
         return .synced
     }
 

@@ -186,7 +186,11 @@ import Testing
         let copy = try #require(held)
         _ = node.cancel("db")
         let later = restart(node, away: 29 * TimeSpan.day)
-        #expect(later.hear([copy]).newer.map(\.isLasting) == [true] && later.held("db") == nil)
+        var changes = Changes(isSameZone: true)
+        // The sender has history, so it confirms the store.
+        (changes.records, changes.lineage) = ([copy], Lineage())
+        changes.lineage?.forgottenUntil = .zero
+        #expect(later.hear(changes).newer.map(\.isLasting) == [true] && later.held("db") == nil)
         #expect(restart(node, away: 31 * TimeSpan.day).node.tombstoneCount == 0)
     }
 

@@ -105,7 +105,7 @@ private func leases(slots: UInt32) -> Leases {
             var begun: [Int] = []
             while let (item, lane) = monitor.pop(at: now) {
                 monitor.charge(1, to: lane)
-                _ = monitor.begin(item)
+                _ = monitor.begin(item, at: Instant(0))
                 begun.append(item)
             }
             return begun

@@ -5,33 +5,8 @@ import Testing
 /// Which stores a starting node merges into its cluster.
 @Suite struct RestorationTests {
     private let cluster = TestCluster()
-    private let permanent = [(Declarations.leaseKey, Declarations.permanent)]
 
     init() { cluster.current = ["d1", "d2"] }
-
-    private func ago(days: Int) -> WallTime { cluster.now.wall - days * TimeSpan.day }
-
-    private func instance(_ host: String, days: Int = 50) -> Transaction.Row {
-        let record = record(
-            host, version: RecordVersion(at: ago(days: days)), content: content(metadata: permanent)
-        )
-        return Transaction.Row(key: record.key, record: record, heard: nil)
-    }
-
-    private func tombstone(_ host: String, days: Int) -> Transaction.Row {
-        let time = ago(days: days)
-        var record = Record(key: key(host), version: RecordVersion(at: time), kind: .cancelled)
-        record.isLasting = true
-        return Transaction.Row(key: record.key, record: record, heard: time)
-    }
-
-    private func store(days: Int, _ rows: [Transaction.Row], of name: String = "prod")
-        -> Transaction
-    {
-        var stored = Transaction(time: ago(days: days), rows: rows)
-        stored.label = .init(cluster: name, env: "dev", forgottenUntil: .zero)
-        return stored
-    }
 
     @discardableResult
     private func start(
@@ -58,8 +33,11 @@ import Testing
     }
 
     @Test func `a store from before a forgotten deregistration is set aside`() {
-        let first = start("d1", store(days: 0, [instance("kept"), tombstone("gone", days: 34)]))
-        let second = start("d2", store(days: 35, [instance("kept"), instance("gone")]))
+        let first = start(
+            "d1",
+            cluster.store(days: 0, [cluster.instance("kept"), cluster.tombstone("gone", days: 34)]))
+        let second = start(
+            "d2", cluster.store(days: 35, [cluster.instance("kept"), cluster.instance("gone")]))
         #expect(first.hosts() == ["kept"] && second.hosts() == ["kept"])
         #expect(second.saves.first?.refusal == .outdated && second.saves.first?.startsOver == true)
     }
@@ -67,36 +45,41 @@ import Testing
     @Test func `a store from before a forgotten end of a rule is set aside`() {
         let subject = OperatorRule.Subject.split(appKey("a.b"))
         func row(_ rule: OperatorRule, days: Int) -> Transaction.Row {
-            let version = RecordVersion(at: ago(days: days))
+            let version = RecordVersion(at: cluster.ago(days: days))
             let record = Record(key: subject.key, version: version, kind: .rule(rule))
             return Transaction.Row(key: subject.key, record: record, heard: version.time)
         }
-        let first = start("d1", store(days: 0, [row(.end, days: 8)]))
-        let second = start("d2", store(days: 9, [row(.split(["2": 0]), days: 10)]))
+        let first = start("d1", cluster.store(days: 0, [row(.end, days: 8)]))
+        let second = start("d2", cluster.store(days: 9, [row(.split(["2": 0]), days: 10)]))
         #expect(first.splitInForce == nil && second.splitInForce == nil)
     }
 
     @Test func `an old store is merged while the peer remembers what it has missed`() {
-        let first = start("d1", store(days: 0, [tombstone("gone", days: 20)]))
-        let second = start("d2", store(days: 25, [instance("gone"), instance("unsent")]))
+        let first = start("d1", cluster.store(days: 0, [cluster.tombstone("gone", days: 20)]))
+        let second = start(
+            "d2", cluster.store(days: 25, [cluster.instance("gone"), cluster.instance("unsent")]))
         #expect(first.hosts() == ["unsent"] && second.hosts() == ["unsent"])
     }
 
     @Test(arguments: [true, false])
     func `a cluster returns from its disks after weeks`(hasFirstStore: Bool) {
-        let rows = [instance("kept"), tombstone("gone", days: 40)]
-        let first = start("d1", hasFirstStore ? store(days: 40, rows) : nil)
-        start("d2", store(days: 40, rows + [instance("unsent")]))
+        let rows = [cluster.instance("kept"), cluster.tombstone("gone", days: 40)]
+        let first = start("d1", hasFirstStore ? cluster.store(days: 40, rows) : nil)
+        start("d2", cluster.store(days: 40, rows + [cluster.instance("unsent")]))
         #expect(first.hosts() == ["kept", "unsent"])
     }
 
     /// The store is too young for a review; the removal is remembered; it is forgotten.
     @Test(arguments: [(0, 0), (1, 2), (34, 35)])
     func `a removal outlives the node that has been copied`(removed: Int, stored: Int) {
-        start("d2", store(days: 0, [instance("kept"), tombstone("gone", days: removed)]))
+        start(
+            "d2",
+            cluster.store(
+                days: 0, [cluster.instance("kept"), cluster.tombstone("gone", days: removed)]))
         let copy = start("d1", nil)
         cluster.kill("d2")
-        start("d2", store(days: stored, [instance("kept"), instance("gone")]))
+        start(
+            "d2", cluster.store(days: stored, [cluster.instance("kept"), cluster.instance("gone")]))
         #expect(copy.hosts() == ["kept"])
     }
 
@@ -104,60 +87,61 @@ import Testing
         start("d2", nil)
         let copy = start("d1", nil)
         cluster.kill("d2")
-        start("d2", store(days: 1, [instance("db")]))
+        start("d2", cluster.store(days: 1, [cluster.instance("db")]))
         #expect(copy.hosts() == ["db"])
     }
 
     @Test func `a peer that has missed a forgotten removal does not vouch for a store`() {
-        start("d2", store(days: 0, [tombstone("gone", days: 34)]))
-        let absent = start("d1", store(days: 0, []))
+        start("d2", cluster.store(days: 0, [cluster.tombstone("gone", days: 34)]))
+        let absent = start("d1", cluster.store(days: 0, []))
         cluster.kill("d2")
-        start("d2", store(days: 35, [instance("gone")]))
+        start("d2", cluster.store(days: 35, [cluster.instance("gone")]))
         #expect(absent.hosts().isEmpty)
     }
 
     @Test(arguments: [false, true])
     func `an instance that has got a lease does not return as a permanent one`(wasGone: Bool) {
-        let first = start("d1", store(days: 0, [instance("db")]))
+        let first = start("d1", cluster.store(days: 0, [cluster.instance("db")]))
         if wasGone { _ = first.cancelling("db") }
         _ = first.registering("db")
         _ = first.cancelling("db")
         cluster.wait(3 * TimeSpan.hour)
-        start("d2", store(days: 1, [instance("db")]))
+        start("d2", cluster.store(days: 1, [cluster.instance("db")]))
         #expect(first.hosts().isEmpty)
     }
 
     @Test func `a new lease at a node that has begun empty keeps no store out`() {
         let first = start("d1", nil)
-        let new = Registration(key: key("new"), content: content(metadata: permanent), status: .up)
+        let new = Registration(
+            key: key("new"), content: content(metadata: TestCluster.permanent), status: .up)
         first.send { id, _ in .requested(id, .register(new)) }
         _ = first.registering("new")
-        start("d2", store(days: 2, [instance("db")]))
+        start("d2", cluster.store(days: 2, [cluster.instance("db")]))
         #expect(first.hosts() == ["db", "new"])
     }
 
     @Test func `a tombstone behind a later one counts until it is forgotten`() {
-        var tombstone = tombstone("gone", days: 30)
+        var tombstone = cluster.tombstone("gone", days: 30)
         tombstone.heard? += TimeSpan.minute
-        let first = start("d1", store(days: 0, [self.tombstone("later", days: 0)]))
-        first.send { _, _ in .restored(store(days: 0, [tombstone])) }
+        let first = start("d1", cluster.store(days: 0, [cluster.tombstone("later", days: 0)]))
+        first.send { _, _ in .restored(cluster.store(days: 0, [tombstone])) }
         cluster.wait(2 * TimeSpan.minute)
-        start("d2", store(days: 31, [instance("gone")]))
+        start("d2", cluster.store(days: 31, [cluster.instance("gone")]))
         #expect(first.hosts().isEmpty)
     }
 
     @Test func `what another cluster has accepted without its peers stays out`() {
-        let first = start("d1", nil)
-        var stored = store(days: 0, [instance("test-db", days: 0)], of: "staging")
-        stored.label?.unconfirmedSince = ago(days: 2)
+        let first = start("d1", cluster.store(days: 0, []))
+        var stored = cluster.store(days: 0, [cluster.instance("test-db", days: 0)], of: "staging")
+        stored.label?.unconfirmedSince = cluster.ago(days: 2)
         start("d2", stored)
         #expect(first.hosts().isEmpty)
     }
 
     @Test(arguments: ["staging", ""])
     func `only a store with another name is foreign`(name: String) {
-        let first = start("d1", nil)
-        let second = start("d2", store(days: 0, [instance("db")], of: name))
+        let first = start("d1", cluster.store(days: 0, []))
+        let second = start("d2", cluster.store(days: 0, [cluster.instance("db")], of: name))
         #expect(first.hosts() == (name.isEmpty ? ["db"] : []))
         #expect(second.saves.first?.refusal == (name.isEmpty ? nil : .foreign))
     }
@@ -165,24 +149,29 @@ import Testing
     @Test func `a stranger at the address of a seed keeps no store out`() {
         start("d1", nil)
         cluster.notAdmitted = ["d2>d1"]
-        #expect(start("d2", store(days: 35, [instance("db")])).hosts() == ["db"])
+        #expect(start("d2", cluster.store(days: 35, [cluster.instance("db")])).hosts() == ["db"])
     }
 
     @Test func `an old store stays old while the peers refuse its node`() throws {
-        let first = start("d1", store(days: 0, [tombstone("gone", days: 34)]))
+        let first = start("d1", cluster.store(days: 0, [cluster.tombstone("gone", days: 34)]))
         cluster.notAdmitted = ["d2>d1", "d1>d2"]
-        let refused = start("d2", store(days: 35, [instance("gone")]))
-        let own = [tombstone("own", days: 0), instance("acknowledged", days: 0)]
-        let stored = try kill(refused, at: "d2", [instance("gone")] + own)
+        let refused = start("d2", cluster.store(days: 35, [cluster.instance("gone")]))
+        let own = [cluster.tombstone("own", days: 0), cluster.instance("acknowledged", days: 0)]
+        let (split, version) = (
+            OperatorRule.Subject.split(appKey("a.b")).key, RecordVersion(at: cluster.now.wall)
+        )
+        let rule = Record(key: split, version: version, kind: .rule(.split(["2": 0])))
+        let given = Transaction.Row(key: split, record: rule, heard: version.time)
+        let stored = try kill(refused, at: "d2", [given, cluster.instance("gone")] + own)
         cluster.notAdmitted = []
         #expect(start("d2", stored).saves.first?.refusal == .outdated)
-        #expect(first.hosts() == ["acknowledged"])
+        #expect(first.hosts() == ["acknowledged"] && first.splitInForce != nil)
     }
 
     @Test func `a cluster is renamed node by node`() throws {
-        let first = start("d1", store(days: 0, [instance("kept")]), name: "shop")
+        let first = start("d1", cluster.store(days: 0, [cluster.instance("kept")]), name: "shop")
         cluster.wait(2 * TimeSpan.minute)
-        let second = start("d2", store(days: 0, [instance("unsent")]), name: "shop")
+        let second = start("d2", cluster.store(days: 0, [cluster.instance("unsent")]), name: "shop")
         #expect(first.hosts() == ["kept", "unsent"])
         let label = try kill(second, at: "d2", []).label
         #expect(label?.cluster == "shop" && label?.unconfirmedSince == nil)
@@ -191,8 +180,8 @@ import Testing
     @Test func `a mistyped name that is corrected loses nothing`() throws {
         let first = start("d1", nil)
         cluster.notAdmitted = ["d2>d1", "d1>d2"]
-        let mistyped = start("d2", store(days: 0, []), name: "prdo")
-        let stored = try kill(mistyped, at: "d2", [instance("unsent")])
+        let mistyped = start("d2", cluster.store(days: 0, []), name: "prdo")
+        let stored = try kill(mistyped, at: "d2", [cluster.instance("unsent")])
         cluster.notAdmitted = []
         start("d2", stored)
         #expect(first.hosts() == ["unsent"])
@@ -212,7 +201,7 @@ import Testing
 
     @Test(arguments: [true, false])
     func `a peer that has lost its own store makes no store whole`(isLost: Bool) {
-        let first = start("d1", store(days: 0, []))
+        let first = start("d1", cluster.store(days: 0, []))
         first.send { _, _ in .storeLost(isLost) }
         cluster.wait(2 * TimeSpan.minute)
         let second = start("d2", nil)
@@ -221,8 +210,8 @@ import Testing
     }
 
     @Test func `a restored backup is merged whatever its age`() {
-        let first = start("d1", store(days: 0, [tombstone("db", days: 34)]))
-        var backup = store(days: 35, [instance("db")])
+        let first = start("d1", cluster.store(days: 0, [cluster.tombstone("db", days: 34)]))
+        var backup = cluster.store(days: 35, [cluster.instance("db")])
         backup.isRestoredBackup = true
         start("d2", backup)
         #expect(first.hosts() == ["db"])
@@ -230,9 +219,12 @@ import Testing
 
     @Test func `a store in parts is the same as a whole one`() {
         let node = TestNode { $0.hasStore = true }
-        var part = store(days: 0, [instance("h1")])
+        var part = cluster.store(days: 0, [cluster.instance("h1")])
         part.isContinued = true
-        for input in [.restored(part), .restored(store(days: 0, [instance("h2")])), Input.started] {
+        for input in [
+            .restored(part), .restored(cluster.store(days: 0, [cluster.instance("h2")])),
+            Input.started,
+        ] {
             node.send { _, _ in input }
         }
         #expect(node.hosts() == ["h1", "h2"] && !node.node.isProtectedAtStart)

@@ -29,6 +29,7 @@ struct WithdrawalTests {
         cluster.wait(30 * TimeSpan.minute)
         let next = cluster.start(
             "d1", seeds: ["d2"], skew: minutes * TimeSpan.minute, stored: stored)
+        while next.isJoining { cluster.wait(TimeSpan.second) }
         for _ in 0..<30 {
             #expect([next, peer].map { $0.hostsInTraffic() } == [["y0"], ["y0"]])
             cluster.wait(TimeSpan.minute)

@@ -36,6 +36,8 @@ extension Cluster {
     /// A peer that is no target is compared only while this node is starting, or misses a node: the
     /// usual ways may be broken then. Where a comparison is costly, a missed peer is probed first.
     private func needsComparison(_ peer: Int, _ records: RecordSource, at now: Instant) -> Bool {
+        // A node of an earlier release would take the records of an unconfirmed store.
+        if lineage.unconfirmed != nil, !peers[peer].hasToldLineage { return false }
         if bootstrap.isRunning { return true }
         if peers[peer].isMissed, isDistant(peer) || peers[peer].gaps.contains(.exchange) {
             return false

@@ -20,10 +20,16 @@ extension Cluster {
         case sync(SyncRequest, ExchangeReply)
     }
 
+    /// A node with an unconfirmed store names it in each message that moves records. A node with
+    /// history says so to a peer that may lack history, because that peer may be unable to call.
     mutating func call(
         _ peer: Int, _ exchange: Exchange, extraTime: TimeSpan = .zero, in step: inout Step
     ) -> PeerLink.Flight {
         peers[peer].statistics.calls += 1
+        var exchange = exchange
+        if lineage.unconfirmed != nil || !lineage.lacksHistory && !hasHistory(.init(index: peer)) {
+            exchange.introduce(lineage)
+        }
         var call = PeerCall(
             id: nextCall(), address: peers[peer].address, exchange: exchange,
             timeout: peers[peer].link.patience(settings) + extraTime)
@@ -138,7 +144,7 @@ extension Cluster {
                 time: step.now, missesThisNode: changes.missed.contains(address),
                 missedZones: changes.missedZones, unsteady: changes.unsteady,
                 isStuttering: changes.isStuttering, backlogZones: changes.backlogZones,
-                lacksHistory: changes.lacksHistory)
+                lacksHistory: changes.lineage.lacksHistory)
         }
         if reply.version.rawValue < peers[peer].version.rawValue {
             let address = peers[peer].address

@@ -18,7 +18,9 @@ extension Cluster {
             begin(round, fetching: health, with: peer, records.registry)
         }
         switch (request.kind, reply) {
-        case (.ping, _): peers[peer].link.noteRoundTrip(of: request.flight, at: now)
+        case (.ping, _):
+            peers[peer].link.noteRoundTrip(of: request.flight, at: now)
+            resumeBootstrap(at: now)
         case (_, .same(let isComplete)):
             peers[peer].link.noteRoundTrip(of: request.flight, at: now)
             let round = SyncRound(isComplete: isComplete, buckets: [], digests: [])

@@ -35,7 +35,9 @@ extension Cluster {
         // A response that has waited for the end of a pause is too old to be merged.
         case .answered(.entries(let differences)) where step.input.age == .zero:
             take(differences, to: page, from: peer, registry, in: &step)
-        case .answered(.entries), .answered(.later): abortRound(with: peer, at: step.now)
+        // A peer that may not exchange records yet responds with its lineage.
+        case .answered(.entries), .answered(.later), .answered(.changes):
+            abortRound(with: peer, at: step.now)
         default: stopWaiting(for: peer, at: step.now)
         }
     }

@@ -22,6 +22,8 @@ struct Cluster {
     var acks = AckTracker()
     var clock: ClusterClock
     var bootstrap = Bootstrap.notBegun
+    /// This node's, as of the present step.
+    var lineage = Lineage()
     /// Whether the members are to be read again: `infra.discovery` has changed, or a refused member
     /// may find room.
     var areMembersStale = false
@@ -36,9 +38,20 @@ struct Cluster {
         self.settings = settings.cluster
         clock = ClusterClock(errorMax: settings.skewMax)
         knowsPeersSince = settings.cluster.configured.isEmpty ? .min : now
-        for node in settings.cluster.configured {
+        addSeeds(at: now)
+    }
+
+    private mutating func addSeeds(at now: Instant) {
+        for node in settings.configured {
             add(node.address, zone: node.zone, isConfigured: true, at: now)
         }
+    }
+
+    /// Forgets the peers. The numbers of calls go on, so no late response fits a new call.
+    mutating func startOver(in step: inout Step) {
+        expireAcks(until: .max, in: &step)
+        (peers, address, bootstrap, knowsPeersSince) = ([], "", .notBegun, step.now)
+        addSeeds(at: step.now)
     }
 
     mutating func announce(_ address: String) { self.address = address }
@@ -77,7 +90,11 @@ struct Cluster {
 
     var reachesNodeOfThisProject: Bool { peers.contains { $0.isReachable && $0.node != nil } }
 
-    var hasMetAll: Bool { peers.allSatisfy { $0.lastAnswered != nil } }
+    /// How many other nodes have said whether they have history, and how many have not.
+    var lineages: (told: Int, missing: Int) {
+        let told = others.count { peers[$0].hasToldLineage }
+        return (told, others.count - told)
+    }
 
     /// Whether nodes of this project are reachable, and all run a release before 1.5.
     var reachesOnlyEarlierReleases: Bool {

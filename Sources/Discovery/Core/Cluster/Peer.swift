@@ -119,6 +119,9 @@ struct Peer {
     var lastAnswered: Instant? { link.lastAnswered }
     var missesThisNode: Bool { outlook?.missesThisNode == true }
 
+    /// True also for a bilibili node that is reachable, because it has no lineage.
+    var hasToldLineage: Bool { outlook != nil || isReachable && node == nil }
+
     /// When the oldest open query for a heartbeat was queued.
     var queriesSince: Instant? {
         batches.reduce(renewals.queriesSince) { earlier($0, $1.queriesSince) }

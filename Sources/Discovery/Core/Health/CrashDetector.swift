@@ -116,7 +116,7 @@ struct CrashDetector {
         while let slot = ports.dequeue(at: step.now) {
             let addresses = registry[slot].content.addresses
             let called = ports[slot].callable.setBits.map { addresses[$0] }
-            step.effects.append(.probe(ports.begin(slot, called)))
+            step.effects.append(.probe(ports.begin(slot, called, at: step.now)))
         }
     }
 

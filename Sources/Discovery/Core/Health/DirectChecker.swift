@@ -244,7 +244,8 @@ struct DirectChecker {
             step.effects.append(
                 .check(
                     CheckRun(
-                        id: queue.begin(run, target: run.target), app: entry.key.app, check: check,
+                        id: queue.begin(run, target: run.target, at: step.now), app: entry.key.app,
+                        check: check,
                         source: entry.source.address(at: table.origin),
                         headers: entry.headers.filter { $0.check == run.check },
                         borrowsFile: run.borrowsFile)))

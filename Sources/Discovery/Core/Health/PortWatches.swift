@@ -198,8 +198,8 @@ struct PortWatches {
         return nil
     }
 
-    mutating func begin(_ slot: Slot, _ addresses: [[UInt8]]) -> Probe {
-        Probe(id: queue.begin(slot, sockets: addresses.count), addresses: addresses)
+    mutating func begin(_ slot: Slot, _ addresses: [[UInt8]], at now: Instant) -> Probe {
+        Probe(id: queue.begin(slot, sockets: addresses.count, at: now), addresses: addresses)
     }
 
     mutating func end(_ probe: UInt64) -> Slot? { queue.end(probe) }

@@ -110,9 +110,12 @@ struct ProbeScheduler<Item> {
         return true
     }
 
-    /// Returns the ID of the probe.
-    mutating func begin(_ item: Item, sockets: Int = 1, target: UInt64? = nil) -> UInt64 {
-        lastID += 1
+    /// Returns the ID of the probe. IDs follow the time, so a node that has started over takes no
+    /// earlier probe's result.
+    mutating func begin(_ item: Item, sockets: Int = 1, target: UInt64? = nil, at now: Instant)
+        -> UInt64
+    {
+        lastID = max(lastID + 1, UInt64(clamping: now.nanoseconds))
         flights[lastID] = Flight(item: item, sockets: sockets, target: target)
         self.sockets += sockets
         if let target { flightsByTarget[target, default: 0] += 1 }

@@ -9,7 +9,7 @@ package enum Effect {
     /// Make a check that an instance has declared.
     indirect case check(CheckRun)
     /// The node has finished asking the other nodes what they hold. Open the port, then send
-    /// `Input.announced`.
+    /// `Input.announced`. This comes again if the node has started over.
     case joined
     /// Write this to the store, then say `Input.saved`.
     indirect case save(Transaction)
@@ -67,6 +67,8 @@ package enum Note: Sendable {
     case restored(instances: Int, away: TimeSpan)
     /// No peer has responded, so the node has loaded a store that peers might have refused.
     case restoredUnconfirmed(Transaction.Refusal)
+    /// A peer has refused the store that this node's records come from.
+    case startingOver(Transaction.Refusal)
     /// The start is over, and `nodes` of the configured nodes are reachable.
     case joined(nodes: Int, of: Int, instances: Int)
     /// Another node responded for the first time.

@@ -20,6 +20,16 @@ package enum Exchange: Equatable, Sendable {
     case inquiries([Inquiry])
     /// Only for a node with `Capabilities.summary`.
     case conclusions(ConclusionQuery)
+
+    mutating func introduce(_ lineage: Lineage) {
+        if case .changes(var changes) = self {
+            changes.lineage = lineage
+            self = .changes(changes)
+        } else if case .entries(var entries) = self {
+            entries.lineage = lineage
+            self = .entries(entries)
+        }
+    }
 }
 
 package enum ExchangeReply: Equatable, Sendable {
@@ -73,8 +83,12 @@ package struct Changes: Equatable, Sendable {
     /// Keys of records that the receiver left out while reading, because they break its limits. Not
     /// on the wire.
     package var unreadable: [InstanceKey] = []
+    /// The sender's lineage, if the receiver may need it; see `Cluster.call`.
+    package var lineage: Lineage?
 
     package init(isSameZone: Bool) { self.isSameZone = isSameZone }
+
+    var isPing: Bool { records.isEmpty && renewals.isEmpty }
 
     package func key(of renewal: Renewal) -> InstanceKey {
         InstanceKey(packed: bytes.copy(renewal.key))
@@ -113,12 +127,8 @@ package struct ChangesReply: Equatable, Sendable {
     package var isStuttering = false
     /// The zones that the responder has many records for, or copies the registry from.
     package var backlogZones: [String] = []
-    /// See `Removals.forgottenUntil`. Nil before release 1.5.
-    package var forgottenUntil: RecordVersion?
-    /// See `Restoration.formerName`. Only in the response to a ping.
-    package var formerName: String?
-    /// Whether the responder may lack what the cluster has stored; see `Node.hasHistory`.
-    package var lacksHistory = false
+    /// Has the `formerName` only in the response to a ping or to another lineage.
+    package var lineage = Lineage()
     /// Whether the responder has loaded no store, and so knows no removal from before its start.
     package var lacksRemovals = false
 
@@ -143,6 +153,8 @@ package struct Entries: Equatable, Sendable {
     package var buckets: [UInt16]
     /// All instances in `buckets`.
     package var instances: [Entry]
+    /// As in `Changes`.
+    package var lineage: Lineage?
 
     package init(buckets: [UInt16] = [], instances: [Entry] = []) {
         self.buckets = buckets

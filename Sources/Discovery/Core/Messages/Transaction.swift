@@ -35,9 +35,8 @@ package struct Transaction: Sendable {
     package struct Label: Equatable, Sendable {
         /// Empty: the cluster has no name.
         package var cluster: String
-        /// The time of a store that was loaded without a peer's consent, until the node has caught
-        /// up with a peer. Until then `cluster` stays that store's too, so the next start asks
-        /// again.
+        /// Nil once the node has history. Until then it is `UnconfirmedStore.since`, or the time of
+        /// an empty start, and `cluster` stays that of the loaded store.
         package var unconfirmedSince: WallTime?
         /// The node's env, or its former env for as long as instances are stranded there.
         package var env: String

@@ -49,14 +49,26 @@ extension Node {
         }
     }
 
-    /// Nil: the request waits in a backlog.
+    /// Nil: the request is refused, or waits in a backlog.
     private mutating func respond(
         to exchange: Exchange, _ id: RequestID, _ version: ExchangeVersion,
         _ batch: borrowing Batch,
         in step: inout Step
     ) -> ExchangeReply? {
         switch exchange {
-        case .changes(let changes): return .changes(take(changes, in: &step))
+        case .changes(let changes):
+            if meet(changes.lineage, in: &step) || changes.isPing {
+                return .changes(take(changes, in: &step))
+            }
+            // The sender becomes a member, so that this node asks it for its lineage.
+            for record in changes.records
+            where record.key.isOfNode && restoration.knowledge.unconfirmed != nil {
+                _ = merge(record, in: &step)
+            }
+            // Any other response would tell a node of release 1.5 that its writes have arrived.
+            step.respond(to: id, .refused(.notReady, Self.awaitsConfirmation))
+        case .entries(let entries) where !meet(entries.lineage, in: &step):
+            return .changes(take(Changes(isSameZone: true), in: &step))
         case .compare(let digest, let rules, let groups):
             let isComplete =
                 !watches.readiness.isProtected && watches.readiness.isComplete(at: step.now)

@@ -2,6 +2,7 @@
 extension Node {
     /// The cluster's part of a step, after the inputs have been applied.
     mutating func advanceCluster(in step: inout Step) {
+        if cluster.peerCount > 0 { cluster.lineage = lineage(in: step) }
         if cluster.needsMembers {
             let departures = cluster.updateMembers(registry, own: own.key, in: &step)
             noteMembers(after: departures, at: step.moment)
@@ -13,11 +14,7 @@ extension Node {
         }
         if cluster.finishBootstrap(instances: registry.instanceCount, in: &step) {
             watches.readiness.notePortOpen(at: step.now)
-            if !cluster.reachesNodeOfThisProject { restoration.isEstablished = true }
-            // Nodes of earlier releases send a copy no tombstones.
-            if !restoration.hasLoaded, cluster.reachesOnlyEarlierReleases {
-                removals.noteForgotten(until: step.version)
-            }
+            noteBootstrapEnded(in: &step)
         }
         if !watches.readiness.isComplete(at: step.now) {
             watches.readiness.isInStepWithPeers = cluster.isInStep
@@ -97,7 +94,13 @@ extension Node {
 
     mutating func receive(_ reply: PeerReply, to call: UInt64, in step: inout Step) {
         if takeForSurvey(reply, to: call, in: &step) { return }
-        if takeForRestoration(reply, to: call, in: &step) { return }
+        var reply = reply
+        // A bilibili node has neither permanent instances nor rules, and so has no say on a store.
+        if case .answered(.changes(let response)) = reply.outcome, reply.node ?? id != id,
+            !meet(response.lineage, in: &step)
+        {
+            reply.outcome = .failed(Self.awaitsConfirmation)
+        }
         guard let contact = cluster.receive(reply, to: call, registry, in: &step) else { return }
         defer { if leases.lateCount > 0 { noteHorizons(at: step.now) } }
         let peer = contact.peer
@@ -111,6 +114,7 @@ extension Node {
             }
         }
         guard contact.hasResponded else { return }
+        beginHistoryIfFirst(at: step.wall)
         if hasHealthWork { legacy.note(cluster.gaps) }
         if cluster.gaps(of: peer).contains(.exchange) { beginMarkingDrains(in: &step) }
         switch cluster.conclude(call, to: peer, reply.outcome, registry, in: &step) {
@@ -134,9 +138,6 @@ extension Node {
     private mutating func take(
         _ reply: ChangesReply, to sent: Changes, from peer: PeerIndex, in step: inout Step
     ) {
-        if let forgotten = reply.forgottenUntil {
-            removals.noteForgotten(until: min(forgotten, step.version))
-        }
         if reply.lacksRemovals { cluster.sendTombstones(to: peer, removals) }
         for heard in reply.heard.prefix(sent.renewals.count)
         where Int(heard.renewal) < sent.renewals.count {
@@ -165,11 +166,10 @@ extension Node {
         (reply.refused, reply.isStuttering) = (changes.unreadable, pauses.isStuttering)
         cluster.describeLinks(in: &reply, at: step.now)
         if !checks.isEmpty { reply.missed = cluster.missedAddresses }
-        if changes.records.isEmpty, changes.renewals.isEmpty {
-            reply.formerName = restoration.formerName
-        }
-        reply.forgottenUntil = forgottenUntil(in: step)
-        (reply.lacksHistory, reply.lacksRemovals) = (!hasHistory, !restoration.hasLoaded)
+        (reply.lineage, reply.lacksRemovals) = (
+            lineage(in: step), restoration.knowledge.wantsTombstones
+        )
+        if !changes.isPing, changes.lineage == nil { reply.lineage.formerName = nil }
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.
         func sendBack(_ record: Record) {

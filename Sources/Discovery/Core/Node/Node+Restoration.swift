@@ -1,87 +1,35 @@
 /// What a node takes back from its store at a start.
 extension Node {
-    /// Whether the node's records go back as far as the cluster's stores, so that a copy of them
-    /// makes a lost store whole. A new node that has only met the node with that store has none.
-    var hasHistory: Bool {
-        restoration.hasLoaded || restoration.isWhole || store.isOn && restoration.isEstablished
-    }
-
-    /// Called when a node of this project has sent everything.
-    mutating func noteCaughtUp(with peer: PeerIndex) {
-        (restoration.isEstablished, restoration.unconfirmedSince) = (true, nil)
-        if cluster.hasHistory(peer) { restoration.isWhole = true }
-    }
-
-    /// Called when an instance with a lease takes the key of a permanent one. Its tombstone will
-    /// not outlast a store that has the permanent one. A node that has begun empty, and has yet to
-    /// meet a peer, must not keep that peer's store out.
-    mutating func noteEndOfPermanence(in version: RecordVersion) {
-        if restoration.hasLoaded || cluster.hasMetAll { removals.noteForgotten(until: version) }
-    }
-
     /// Nil: whatever the store may hold is replaced.
     mutating func restore(_ stored: Transaction?, in step: inout Step) {
-        guard var stored else {
-            restoration.held = []
-            return store.startOver()
-        }
-        if stored.doubt(settings, at: step.wall) == nil, restoration.held.isEmpty {
+        guard let stored else { return store.startOver() }
+        if let since = stored.label?.unconfirmedSince { restoration.writesSince = since }
+        guard var unconfirmed = stored.unconfirmed(settings, at: step.wall) else {
             return load(stored, in: &step)
         }
-        if step.wall - stored.time >= max(settings.protectionCeiling, Transaction.awayMax) {
-            // An instance with a lease is not restored, so its key is enough to delete its row.
-            for (index, row) in stored.rows.enumerated()
-            where row.record?.state != nil && !row.isPermanentInstance {
-                stored.rows[index].record = nil
-            }
-        }
-        restoration.held.append(stored)
-        if stored.isContinued { return }
-        advance(StoreReview(cluster.pingAll(in: &step)), in: &step)
-    }
-
-    mutating func start(at now: Instant) {
-        guard restoration.review == nil else {
-            restoration.review?.holdsStart = true
-            return
-        }
-        cluster.start(canServe: watches.readiness.hasRestoredAll, at: now)
-    }
-
-    /// Returns false unless the review of the store has made the call.
-    mutating func takeForRestoration(_ reply: PeerReply, to call: UInt64, in step: inout Step)
-        -> Bool
-    {
-        guard var review = restoration.review, review.fanOut.awaits(call) else { return false }
-        review.take(reply, to: call, at: step.wall)
-        advance(review, in: &step)
-        return true
-    }
-
-    private mutating func advance(_ review: StoreReview, in step: inout Step) {
-        restoration.review = review.fanOut.isDone ? nil : review
-        guard review.fanOut.isDone else { return }
-        let parts = exchange(&restoration.held, with: [])
-        if let refusal = review.refusal(of: parts, settings) {
+        // A store that is read late comes in one part, and the node may have history by then.
+        var judged = Lineage()
+        (judged.unconfirmed, judged.formerName) = (unconfirmed, stored.otherName(than: settings))
+        if !restoration.hasHistory {
+            let earlier = restoration.knowledge.unconfirmed
+            unconfirmed.knownUntil = max(unconfirmed.knownUntil, earlier?.knownUntil ?? .zero)
+            restoration.knowledge = .unconfirmed(unconfirmed, isOwn: true)
+        } else if let refusal = lineage(in: step).refusal(of: judged, at: step.wall) {
             store.setAside(refusal)
-            if refusal == .outdated, let since = parts.last?.label?.unconfirmedSince {
-                for part in parts { load(part.writes(after: since), in: &step) }
-            }
-        } else {
-            if review.forgottenUntil == nil, cluster.peerCount > 0,
-                let last = parts.last, let doubt = last.doubt(settings, at: step.wall)
-            {
-                restoration.unconfirmedSince = last.informedAt
-                step.log(.restoredUnconfirmed(doubt))
-            }
-            for part in parts { load(part, in: &step) }
+            return load(stored.writes(after: restoration.keptSince(refusal)), in: &step)
         }
-        if review.holdsStart { start(at: step.now) }
+        load(stored, in: &step)
+    }
+
+    /// A node with an unconfirmed store serves only after its seeds have had their say.
+    mutating func start(at now: Instant) {
+        let isConfirmed = restoration.knowledge.unconfirmed == nil
+        cluster.start(canServe: isConfirmed && watches.readiness.hasRestoredAll, at: now)
     }
 
     /// The rows go through the same merge as the records of peers, and each instance has one lease
     /// to renew.
-    private mutating func load(_ part: Transaction, in step: inout Step) {
+    mutating func load(_ part: Transaction, in step: inout Step) {
         let (now, away) = (step.now, step.wall - part.time)
         step.input.isCatchUp = true
         // No row is refused for its version: this machine's clock may be the wrong one.
@@ -146,7 +94,9 @@ extension Node {
                 ?? Transaction.forgottenByEarlierRelease(at: last.time))
         if let env = last.label?.env, env != settings.env { restoration.formerEnv = env }
         restoration.formerName = last.otherName(than: settings)
-        restoration.hasLoaded = true
+        if restoration.knowledge.unconfirmed == nil, last.label?.unconfirmedSince == nil {
+            restoration.knowledge = .loaded
+        }
         // A store that was killed while it was filled holds too little to respond from.
         let count = restoration.instanceCount
         watches.readiness.noteRestored(

@@ -4,6 +4,10 @@ extension Node {
     @inline(__always)
     mutating func saveDue(eventCount: Int) -> Instant? {
         guard store.isOn, cluster.hasStarted else { return nil }
+        // A file that the seeds refuse is set aside as it was found.
+        if cluster.bootstrap.isRunning, restoration.knowledge.unconfirmed != nil, !isStopping {
+            return nil
+        }
         return store.nextDue(
             eventCount: eventCount, isStopping: watches.isStopping,
             isCopying: watches.readiness.isCopying)
@@ -31,7 +35,7 @@ extension Node {
             head.label?.unconfirmedSince = time
             head.label?.cluster = restoration.formerName ?? settings.clusterName
         }
-        head.isCaughtUp = restoration.isWhole
+        head.isCaughtUp = restoration.knowledge == .copied
         store.save(
             records, head: head, holdsAll: watches.readiness.holdsAll(at: step.now), in: &step)
     }

@@ -30,7 +30,9 @@ package struct Node {
     var newest = NewestInstances()
     var own: SelfRegistration
     var store: StoreQueue
-    var restoration = Restoration()
+    var restoration: Restoration
+    /// The inputs that have allowed probes and checks, for `startOver`.
+    var permissions: [Input] = []
     var surveys: [Survey] = []
     var feed: EventFeed
     var consumers: ConsumerTable
@@ -50,15 +52,16 @@ package struct Node {
 
     /// `id` and `seed` are drawn from the system's randomness at each start. The seed keeps clients
     /// from choosing names that collide, and spreads the calls to other nodes in time.
-    /// `makeAttachment` is called for each new view.
+    /// `run` tells the cursors of two nodes with one `id` apart. `makeAttachment` is called for
+    /// each new view.
     package init(
-        settings: NodeSettings, id: NodeID, seed: UInt64, now moment: Moment,
+        settings: NodeSettings, id: NodeID, run: UInt64? = nil, seed: UInt64, now moment: Moment,
         makeAttachment: AttachmentMaker? = nil, scheduleFormat: ScheduleFormat = ScheduleFormat()
     ) {
         let now = moment.monotonic
         self.settings = settings
         registry = Registry(
-            hashSeed: seed, buckets: settings.cluster.buckets, nodeID: id.rawValue,
+            hashSeed: seed, buckets: settings.cluster.buckets, nodeID: run ?? id.rawValue,
             makeAttachment: makeAttachment)
         registry.traffic.format = scheduleFormat
         registry.addressesOverlap = settings.addressesOverlap
@@ -73,6 +76,7 @@ package struct Node {
         watches = Watches(settings: settings, nodesAppKey: own.key.app, at: moment)
         cluster = Cluster(id: id, settings: settings, now: now)
         store = StoreQueue(settings: settings, now: now)
+        restoration = Restoration(began: moment.wall)
         feed = EventFeed(id: id, at: moment.wall)
         consumers = ConsumerTable(hashSeed: seed, at: now)
         random = SplitMix64(seed: seed)
@@ -124,16 +128,20 @@ package struct Node {
             pauses.isLate(for: nextDue(eventCount: step.journal.events.total) ?? .max, at: now)
         {
             resumeAfterPause(at: now)
-            refusePreviews(in: &step)
+            refusePreviews(because: "this node was paused", in: &step)
         }
         pauses.noteStep(at: now)
         if let redating = cluster.takeRedating(at: step.wall, now) { redate(redating, in: &step) }
+        if step.wall < restoration.began { restoration.noteClockSetBack(to: step.wall) }
         step.storeTime = cluster.storeTime(at: now)
     }
 
     @inline(__always)
     private mutating func finish(_ step: inout Step, reviewWork: inout Int) {
         if watches.hasHangUps { watches.forgetHungUp(&registry, in: &step) }
+        if let (cause, judge) = restoration.refusal, !isStopping {
+            startOver(for: cause, by: judge, in: &step)
+        }
         if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
         advanceCluster(in: &step)
         if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
@@ -147,7 +155,7 @@ package struct Node {
         if store.isOn { save(in: &step) }
     }
 
-    private mutating func apply(_ input: Input, _ batch: borrowing Batch, in step: inout Step) {
+    mutating func apply(_ input: Input, _ batch: borrowing Batch, in step: inout Step) {
         switch input {
         case .requested(let id, let operation): perform(operation, id, batch, in: &step)
         case .heard(let renewal):
@@ -172,13 +180,16 @@ package struct Node {
             crashes.channelClosed(channel, byClient: byClient, leases.heartbeats, at: step.now)
         case .probed(let id, let results): probed(id, results, in: &step)
         case .probesAllowed(let rule):
+            permissions.append(input)
             crashes.allow(rule)
             checks.allowProbes(rule)
         case .checked(let id, let result):
             checks.checked(id, result, leases.heartbeats, in: &step)
             carryOutCheckActions(in: &step)
         case .spareFiles(let count): checks.noteSpareFiles(count)
-        case .checksAllowed(let rule): checks.allowChecks(rule)
+        case .checksAllowed(let rule):
+            permissions.append(input)
+            checks.allowChecks(rule)
         case .restored(let stored): restore(stored, in: &step)
         case .storeLost(let isLost): restoration.isStoreLost = isLost
         case .saved(let isEmpty, let pause):

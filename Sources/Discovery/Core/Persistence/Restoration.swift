@@ -1,100 +1,86 @@
 /// A node's progress in taking its store back.
 struct Restoration {
-    /// Whether the node has merged a whole store.
-    var hasLoaded = false
+    /// When the node has started.
+    private(set) var began: WallTime
+    /// Since when the node has acknowledged writes without history, also before a restart.
+    var writesSince: WallTime
+    var knowledge = Knowledge.empty
     /// How many instances it has taken.
     var instanceCount = 0
     /// The env that the node had before, until no instance is stranded there.
     var formerEnv: String?
-    /// The cluster's name in the loaded store, if the node has another name now. Peers whose stores
-    /// have that name are being renamed too.
+    /// See `Lineage.formerName`.
     var formerName: String?
-    /// See `Transaction.Label.unconfirmedSince`.
-    var unconfirmedSince: WallTime?
     /// See `Input.storeLost`.
     var isStoreLost = false
-    /// Whether the node has begun alone, or has caught up with a node of this project.
-    var isEstablished = false
-    /// Whether a node with the cluster's history has sent everything; see `Node.hasHistory`.
-    var isWhole = false
-    /// The parts of a store that waits for the peers' responses.
-    var held: [Transaction] = []
-    var review: StoreReview?
-}
+    /// A peer has refused the unconfirmed store, so the node starts over at the end of this step.
+    var refusal: (cause: Transaction.Refusal, judge: Lineage)?
 
-/// Decides whether a store may be merged into the running cluster, by what the peers remember.
-struct StoreReview {
-    var fanOut: FanOut
-    /// Whether the bootstrap waits for the decision.
-    var holdsStart = false
-    /// The latest `Removals.forgottenUntil` among the peers that have responded. A peer that has
-    /// forgotten less may never have heard of the removal.
-    private(set) var forgottenUntil: RecordVersion?
-    private var formerNames: [String] = []
+    init(began: WallTime) { (self.began, writesSince) = (began, began) }
 
-    init(_ fanOut: FanOut) { self.fanOut = fanOut }
-
-    /// A bilibili node has neither permanent instances nor rules, and a node that refuses this one
-    /// may be of another cluster. So neither has a say.
-    mutating func take(_ reply: PeerReply, to call: UInt64, at wall: WallTime) {
-        _ = fanOut.take(call)
-        guard reply.node != nil, case .answered(.changes(let response)) = reply.outcome else {
-            return
-        }
-        let forgotten = response.forgottenUntil ?? Transaction.forgottenByEarlierRelease(at: wall)
-        forgottenUntil = max(forgottenUntil ?? forgotten, forgotten)
-        if let name = response.formerName { formerNames.append(name) }
+    /// Writes are told from the store's rows by their versions, which follow the clock.
+    mutating func noteClockSetBack(to wall: WallTime) {
+        began = wall - .nanosecond
+        writesSince = min(writesSince, began)
     }
 
-    /// Nil also if no peer has responded, so that a cluster can always return from its disks.
-    func refusal(of parts: [Transaction], _ settings: NodeSettings) -> Transaction.Refusal? {
-        guard let forgottenUntil, let last = parts.last else { return nil }
-        if let name = last.otherName(than: settings), !formerNames.contains(name) {
-            return .foreign
+    /// See `Transaction.Label.unconfirmedSince`. A restart gives no node history.
+    var unconfirmedSince: WallTime? {
+        knowledge == .empty || knowledge == .founding ? writesSince : knowledge.unconfirmed?.since
+    }
+
+    /// Later writes outlast the refusal. Earlier processes of a foreign store may have run in the
+    /// other cluster.
+    func keptSince(_ refusal: Transaction.Refusal) -> WallTime {
+        refusal == .foreign ? began : writesSince
+    }
+
+    var hasHistory: Bool {
+        switch knowledge {
+        case .empty, .founding, .unconfirmed: false
+        case .loaded: !isStoreLost
+        case .joined, .copied: true
         }
-        // The node may have been cut off for some time before it stopped.
-        let informed = RecordVersion(at: last.informedAt - settings.protectionCeiling)
-        var known = max(informed, last.label?.forgottenUntil ?? .zero)
-        // What a node has written on its own says nothing of what it has missed.
-        let end = last.label?.unconfirmedSince.map { RecordVersion(at: $0) }
-        for case let record? in parts.lazy.flatMap(\.rows).map(\.record)
-        where (record.isLasting || record.key.isTrafficRule)
-            && record.version <= end ?? record.version
-        {
-            known = max(known, record.version)
-        }
-        return forgottenUntil > known ? .outdated : nil
     }
 }
 
 extension Transaction {
-    /// Peers remember the removals of so long an absence, so such a store needs no review.
-    private static let absenceMin = TimeSpan.hour
+    /// Peers remember the removals of so long an absence, so such a store needs no confirmation.
+    static let absenceMin = TimeSpan.hour
 
     /// Releases before 1.5 do not say what they have forgotten. Cleared rules go first.
     static func forgottenByEarlierRelease(at time: WallTime) -> RecordVersion {
         RecordVersion(at: time - OperatorRule.grace)
     }
 
-    /// Until when the store has followed its cluster.
-    var informedAt: WallTime { label?.unconfirmedSince ?? time }
-
-    /// What a node has acknowledged since it started alone from an old store. These writes are
+    /// What a node has acknowledged since it started from an unconfirmed store. These writes are
     /// the cluster's, whatever becomes of that store.
     func writes(after time: WallTime) -> Transaction {
         var part = self
         part.rows.removeAll { ($0.record?.version ?? .min) <= RecordVersion(at: time) }
+        // `load` then takes nothing but the rows.
         part.isContinued = true
         return part
     }
 
-    /// What peers might refuse the store for; nil if it is merged without asking them.
-    func doubt(_ settings: NodeSettings, at wall: WallTime) -> Refusal? {
-        if isRestoredBackup { return nil }
-        if otherName(than: settings) != nil { return .foreign }
+    /// Nil if the store is merged without asking the peers.
+    func unconfirmed(_ settings: NodeSettings, at wall: WallTime) -> UnconfirmedStore? {
+        let since = label?.unconfirmedSince ?? time
         // A clock that is behind says nothing of the store's age.
-        let absence = (wall - informedAt).magnitude
-        return absence > max(Self.absenceMin, settings.protectionCeiling) ? .outdated : nil
+        let isOld = (wall - since).magnitude > max(Self.absenceMin, settings.protectionCeiling)
+        guard !isRestoredBackup, isOld || otherName(than: settings) != nil else { return nil }
+        // The node may have been cut off for some time before it stopped.
+        let informed = RecordVersion(at: since - settings.protectionCeiling)
+        var known = max(informed, label?.forgottenUntil ?? .zero)
+        // What a node has written on its own says nothing of what it has missed.
+        let end = label?.unconfirmedSince.map { RecordVersion(at: $0) }
+        for case let record? in rows.lazy.map(\.record)
+        where (record.isLasting || record.key.isTrafficRule)
+            && record.version <= end ?? record.version
+        {
+            known = max(known, record.version)
+        }
+        return UnconfirmedStore(since: since, knownUntil: known)
     }
 
     /// Names decide only if both sides have one. The env does not, because it may be renamed.

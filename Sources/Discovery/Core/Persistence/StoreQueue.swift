@@ -92,7 +92,7 @@ struct StoreQueue {
     }
 
     mutating func setAside(_ refusal: Transaction.Refusal) {
-        self.refusal = refusal
+        (self.refusal, presumedAlive) = (refusal, BitSet())
         startOver()
     }
 

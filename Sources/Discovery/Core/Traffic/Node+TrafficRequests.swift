@@ -11,10 +11,10 @@ extension Node {
         previews.insert(preview, at: place ?? previews.count)
     }
 
-    /// Called after a pause: the waiting rules would beat rules that were given during the pause.
-    mutating func refusePreviews(in step: inout Step) {
+    /// After a pause, the waiting rules would beat rules that were given during the pause.
+    mutating func refusePreviews(because cause: String, in step: inout Step) {
         for id in removePreviews(where: { _ in true }) {
-            step.respond(to: id, .refused(.notReady, "this node was paused: try again"))
+            step.respond(to: id, .refused(.notReady, "\(cause): try again"))
         }
     }
 

@@ -28,8 +28,8 @@ struct Catalogs {
     private(set) var viewsEnd: Instant?
     /// The view of all envs, kept as that of one is.
     private var wholeView: CatalogView?
-    /// How many views have been made.
-    private var viewCount = 0
+    /// Counts the views. It begins with the time, so that it grows when a node starts over.
+    private var viewCount: Int
     private var catalogs: [Catalog] = []
     private var vacant: [CatalogIndex] = []
     /// Never walked: the order differs from run to run.
@@ -41,6 +41,7 @@ struct Catalogs {
 
     init(wakeInterval: TimeSpan, now: Instant) {
         watchers = Watchers(wakeInterval: wakeInterval, now: now)
+        viewCount = Int(now.nanoseconds)
     }
 
     var count: Int { indices.count }

@@ -25,10 +25,14 @@ struct FullCopy {
     /// The first app whose copy has not begun, and what is left of the app before it.
     private var nextApp = 0
     private var blocks: [[ZoneGroup.Member]] = []
-    /// How many copies have been made.
-    private var number = 0
+    /// Counts the copies. It begins with the time, so that it grows when a node starts over.
+    private var number: Int
     /// Until when operators alone begin no copy. Browsers ask all the time.
     private var pausedUntil = Instant.min
+
+    init(at now: Instant) { number = Int(now.nanoseconds) }
+
+    var requests: [RequestID] { (served + waiting).map(\.id) }
 
     @inline(__always)
     var isIdle: Bool { waiting.isEmpty && served.isEmpty }

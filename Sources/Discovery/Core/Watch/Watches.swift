@@ -9,7 +9,7 @@ struct Watches {
     private(set) var isStopping = false
     /// Apps with views that may be too old, and when to look at them.
     private var aging = DeadlineQueue<AppIndex>()
-    private var fullCopy = FullCopy()
+    private var fullCopy: FullCopy
 
     var readiness: Readiness
     var polls: Watchers<AppIndex>
@@ -21,6 +21,7 @@ struct Watches {
 
     init(settings: NodeSettings, nodesAppKey: AppKey, at now: Moment) {
         (self.settings, self.nodesAppKey) = (settings, nodesAppKey)
+        fullCopy = FullCopy(at: now.monotonic)
         readiness = Readiness(settings: settings, at: now)
         polls = Watchers(wakeInterval: settings.wakeInterval, now: now.monotonic)
         catalogs = Catalogs(wakeInterval: settings.wakeInterval, now: now.monotonic)
@@ -91,6 +92,12 @@ struct Watches {
         isStopping = true
         stopPolls(&registry, in: &step)
         stopCatalogWaiters(in: &step)
+    }
+
+    /// The same for a node that takes no further step.
+    mutating func abandon(_ registry: inout Registry, in step: inout Step) {
+        stop(&registry, in: &step)
+        for id in fullCopy.requests { step.respond(to: id, Node.stopping) }
     }
 
     // MARK: Changes of the registry

@@ -103,6 +103,8 @@ struct PeerEncoder: ResponseEncoder {
     private let id: NodeID
     private let nodes: ResponseHead
     private let exchanged: ResponseHead
+    /// Without the identity, a peer would take this refusal for that of another program.
+    private let notReady: ResponseHead
     private let isStoreFailing: @Sendable () -> Bool
 
     init(_ id: NodeID, isStoreFailing: @escaping @Sendable () -> Bool) {
@@ -115,6 +117,9 @@ struct PeerEncoder: ResponseEncoder {
         nodes = ResponseHead(
             status: 200, contentType: ResponseHead.json,
             headers: [status, NativeHeads.trace] + identity)
+        notReady = ResponseHead(
+            status: 200, contentType: ResponseHead.json,
+            headers: [NativeHeads.status(Refusal.notReady.code), NativeHeads.trace] + identity)
         exchanged = ResponseHead(
             status: 200, contentType: PeerRequestWriter.exchangeType, headers: [status] + identity)
     }
@@ -128,6 +133,7 @@ struct PeerEncoder: ResponseEncoder {
         ResponseWriter.append(outcome, to: &body.bytes)
         return switch outcome {
         case .nodes: nodes
+        case .refused(.notReady, _): notReady
         case .exchanged: exchanged
         default: NativeHeads.head(code: ResponseFormat.plain.code(of: outcome))
         }

@@ -127,6 +127,10 @@ struct NodeLog: Sendable {
         case .restoredUnconfirmed(let doubt):
             logger.warning(
                 "no peer responds, so this node has loaded a store that may be \(doubt.rawValue)")
+        case .startingOver(let refusal):
+            logger.warning(
+                "this node starts over, because its records come from a store that is \(refusal.rawValue)"
+            )
         case .startupProtectionEnded:
             logger.notice("startup protection is over: this node answers reads now")
         case .limitReached(let sentence):

@@ -16,7 +16,7 @@ actor NodeQueue {
 
     private var node: Node
     private let log: NodeLog
-    /// Called once, on this queue, when the node has joined and may listen.
+    /// Called on this queue when the node has joined and may listen; again if it starts over.
     private let onJoined: @Sendable () -> Void
     /// Called on this queue with what is to be written to the store.
     private let onSave: @Sendable (Transaction) -> Void

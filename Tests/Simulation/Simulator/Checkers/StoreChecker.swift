@@ -1,33 +1,46 @@
 import DiscoveryCore
 import DiscoveryGoNodes
 
-/// Checks that a store ends up with all that its node holds, and that the store of `Past` is
-/// loaded exactly if no peer responds.
+/// Checks that a store ends up with all that its node holds, and what becomes of the stores of
+/// `Past`: the ghost reaches no node with history and is gone in the end, and a cluster that returns
+/// from its disks loses no store.
 final class StoreChecker: Checker {
     let name = "stores"
 
-    /// The process that has started from the store with the ghost, until it has decided.
-    private var suspect: (host: Int, hasResponse: Bool)?
-    private var isLoaded = false
+    /// Whether the first host may have lost its store, or most hosts have none. These may then begin
+    /// a history of their own.
+    private var isPastLost = false
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
-        case .started(let host) where !isLoaded && host.disk.rows[Past.ghost] != nil:
-            suspect = (host.index, false)
-        case .replied(let host, _, let answer) where host.index == suspect?.host:
-            if case .exchanged = answer.outcome { suspect?.hasResponse = true }
-        case .noted(let host, .added(let instance)) where instance.key == Past.ghost && !isLoaded:
-            isLoaded = true
-            guard exchange(&suspect, with: nil)?.hasResponse != false else { return nil }
-            return "\(host.name) merges an old or foreign store although a peer has responded"
-        case .rewired:
-            guard let (index, hasResponse) = suspect, world.hosts[index].isListening else { break }
-            suspect = nil
-            if !hasResponse {
-                return "\(world.hosts[index].name) is alone and leaves its store out"
+        case .started(let host):
+            if host.index == 0, world.options.faults.contains(.lostStores) {
+                isPastLost = isPastLost || host.incarnation > 1 || host.disk.isDoomed
             }
+            let emptyCount = world.hosts.count { $0.incarnation <= 1 && $0.disk.stored == nil }
+            isPastLost = isPastLost || 2 * emptyCount > world.hosts.count
+        case .noted(let host, .added(let instance)) where instance.key == Past.ghost:
+            if host.index == 0, !isPastLost { return "\(host.name) merges an old or foreign store" }
+        case .noted(let host, .startingOver) where world.options.faults.contains(.longOutage):
+            return "\(host.name) sets aside a store that no peer with history has refused"
+        case .mustHaveConverged where !isPastLost: return judgePast(world)
         case .ended: return world.hosts.lazy.compactMap { self.unstored(at: $0, world) }.first
         default: break
+        }
+        return nil
+    }
+
+    private func judgePast(_ world: World) -> String? {
+        let faults = world.options.faults
+        for host in world.hosts {
+            if world.instance(Past.ghost, on: host) != nil {
+                return "\(host.name) keeps an old or foreign store"
+            }
+            guard faults.contains(.longOutage), !faults.contains(.lostStores) else { continue }
+            for other in world.hosts.dropFirst()
+            where world.instance(Past.heirloom(of: other), on: host) == nil {
+                return "\(host.name) lacks what the store of \(other.name) has held"
+            }
         }
         return nil
     }

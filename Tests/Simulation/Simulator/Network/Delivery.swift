@@ -87,9 +87,10 @@ enum Delivery {
     static func reply(_ answer: Outcome, to request: NodeRequest, from node: NodeID, wall: WallTime)
         -> PeerAnswer
     {
-        // Only answers to nodes and exchange name the node, and refusals never do.
+        // Only answers to nodes and exchange name the node, and of the refusals only one.
         let namesNode: Bool =
             switch (request, answer) {
+            case (.exchange, .refused(.notReady, _)): true
             case (_, .refused): false
             case (.nodes, _), (.exchange, _): true
             default: false

@@ -23,6 +23,8 @@ final class Host {
     var isListening = false
     /// Whether the process ends as soon as it has nothing left to send.
     var isStopping = false
+    /// Whether the node has refused its records, and has yet to join again. Its port stays open.
+    var isStartingOver = false
     var isPaused = false
     /// When the process last went on after a pause.
     var resumed = TimeSpan.min / 2
@@ -70,7 +72,9 @@ final class Host {
     }
 
     /// Whether a client that asks now is answered.
-    var isServing: Bool { isRunning && isListening && !isPaused && !isHalfOpen && !isStopping }
+    var isServing: Bool {
+        isRunning && isListening && !isPaused && !isHalfOpen && !isStopping && !isStartingOver
+    }
 
     static func zoneName(_ zone: Int) -> String { "z\(zone)" }
 }

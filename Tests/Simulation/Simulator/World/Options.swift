@@ -119,6 +119,15 @@ package struct Options: Sendable {
             for kind in [.oldStores, .lostStores] as [FaultKind] where disks.chance(250) {
                 faults.insert(kind)
             }
+            if faults.contains(.correctedClock) { return }
+            if faults.contains(.oldStores) {
+                if disks.chance(600) { faults.insert(.closedFirewall) }
+                if nodes.dropFirst().first ?? 0 > 1, disks.chance(500) {
+                    faults.insert(.relayChanges)
+                }
+            } else if disks.chance(150) {
+                faults.insert(.longOutage)
+            }
         }
     }
 
@@ -257,8 +266,14 @@ package struct Options: Sendable {
         case .brokenNode: addBrokenNode()
         case .correctedClock: addCorrectedClock()
         case .slowLinks: faults.remove(.goNodes)
-        case .oldStores, .lostStores:
+        case .lostStores: faults = faults.subtracting(Self.hidingStores).union([.stores])
+        case .oldStores, .closedFirewall, .relayChanges:
+            faults = faults.subtracting(Self.hidingStores).union([.stores, .oldStores])
+            faults.remove(.longOutage)
+            if kind == .relayChanges, nodes.dropFirst().first ?? 0 < 2 { nodes = [1, 3] }
+        case .longOutage:
             faults = faults.subtracting(Self.hidingStores).union([.stores])
+            faults.subtract([.oldStores, .closedFirewall, .relayChanges])
         case .thinLinks:
             if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
             addThinLinks(&random)

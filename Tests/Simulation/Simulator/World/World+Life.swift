@@ -72,7 +72,7 @@ extension World {
         settings.addressesOverlap = options.seed.isMultiple(of: 2)
         settings.cluster.configured = seeds
         settings.cluster.buckets = World.bucketCount
-        if options.faults.contains(.oldStores) {
+        if !options.faults.isDisjoint(with: [.oldStores, .longOutage]) {
             (settings.clusterName, settings.tombstonesMax) = (Past.clusterName, Past.tombstonesMax)
         }
         // Small budgets spread the reviews of a small world over many steps.
@@ -109,7 +109,7 @@ extension World {
         if host.isPaused {
             return host.inbox.append(.listened(host: host.index, incarnation: incarnation))
         }
-        host.isListening = true
+        (host.isListening, host.isStartingOver) = (true, false)
         trace.add(now, host.name, "listens", "")
         see(.rewired)
         var batch = Batch()

@@ -136,6 +136,10 @@ extension World {
         if text.isChange { lastChange = now }
         switch note {
         case .survivedCancel(let instance), .reinstated(let instance): renumbered(instance, host)
+        case .startingOver:
+            (host.isStartingOver, lastChange) = (true, now)
+            see(.stopped(host))
+            see(.started(host))
         default: break
         }
         see(.noted(host, note))

@@ -215,8 +215,11 @@ package final class World {
             let latest = isLate ? options.seconds * TimeSpan.second : TimeSpan.second
             var start = random.time(.zero...latest)
             if options.faults.contains(.oldStores) {
-                host.disk = Past.disk(of: host, among: hosts.count, seed: options.seed)
+                host.disk = Past.disk(of: host, among: hosts.count, options)
                 if Past.holdsGhost(host, among: hosts.count), !isLate { start = 8 * start }
+            }
+            if options.faults.contains(.longOutage) {
+                host.disk = Past.diskAfterOutage(of: host, seed: options.seed)
             }
             queue.push(.fault(.start(host.index)), at: start)
         }

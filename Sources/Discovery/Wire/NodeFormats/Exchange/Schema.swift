@@ -34,6 +34,7 @@ enum Schema {
         case renewals = 2
         case records = 3
         case digestRenewals = 4
+        case lineage = 5
     }
 
     enum Renewal: UInt8, ProtobufField {
@@ -53,6 +54,7 @@ enum Schema {
         case buckets = 1
         case entries = 2
         // 3 was the sender's zone.
+        case lineage = 4
     }
 
     enum Entry: UInt8, ProtobufField {
@@ -78,10 +80,21 @@ enum Schema {
         case unsteady = 7
         case isStuttering = 8
         case backlogZones = 9
+        case lacksRemovals = 13
+        // 10 to 12 and 14 are in `Lineage`.
+    }
+
+    /// A request has these in a message of their own, and `ChangesResponse` among its other fields.
+    enum Lineage: UInt8, ProtobufField {
         case forgottenUntil = 10
         case formerName = 11
         case lacksHistory = 12
-        case lacksRemovals = 13
+        case unconfirmed = 14
+    }
+
+    enum UnconfirmedStore: UInt8, ProtobufField {
+        case since = 1
+        case knownUntil = 2
     }
 
     enum Heard: UInt8, ProtobufField {

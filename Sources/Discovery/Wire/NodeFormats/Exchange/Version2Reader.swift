@@ -74,6 +74,7 @@ struct Version2Reader {
             case .renewals: try readRenewal(value.reader(), bytes, into: &changes)
             case .records: try readRecord(value.reader(), bytes, into: &changes.records)
             case .digestRenewals: try readDigests(value.reader(), bytes, into: &changes)
+            case .lineage: changes.lineage = try lineage(value.reader(), bytes)
             }
         }
         changes.unreadable = overLimits
@@ -139,6 +140,7 @@ struct Version2Reader {
             case .buckets: entries.buckets += try value.packedVarints(UInt16.self, bytes)
             case .entries:
                 if let entry = try entry(value.reader(), bytes) { entries.instances.append(entry) }
+            case .lineage: entries.lineage = try lineage(value.reader(), bytes)
             }
         }
         return entries
@@ -168,6 +170,7 @@ struct Version2Reader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> ChangesReply {
         var (message, reply) = (message, ChangesReply())
+        reply.lineage = try lineage(message, bytes)
         while let (field, value) = try message.next(Schema.ChangesResponse.self, bytes) {
             switch field {
             case .wanted: reply.wanted += try value.packedVarints(UInt32.self, bytes)
@@ -180,13 +183,38 @@ struct Version2Reader {
             case .unsteady: reply.unsteady.append(try name(value, bytes))
             case .isStuttering: reply.isStuttering = try value.flag()
             case .backlogZones: reply.backlogZones.append(try name(value, bytes))
-            case .forgottenUntil: reply.forgottenUntil = try value.version()
-            case .formerName: reply.formerName = try name(value, bytes)
-            case .lacksHistory: reply.lacksHistory = try value.flag()
             case .lacksRemovals: reply.lacksRemovals = try value.flag()
             }
         }
         return reply
+    }
+
+    private func lineage(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> Lineage {
+        var (message, lineage) = (message, Lineage())
+        while let (field, value) = try message.next(Schema.Lineage.self, bytes) {
+            switch field {
+            case .forgottenUntil: lineage.forgottenUntil = try value.version()
+            case .formerName: lineage.formerName = try name(value, bytes)
+            case .lacksHistory: lineage.lacksHistory = try value.flag()
+            case .unconfirmed: lineage.unconfirmed = try unconfirmedStore(value.reader(), bytes)
+            }
+        }
+        return lineage
+    }
+
+    private func unconfirmedStore(
+        _ message: ProtobufReader, _ bytes: Span<UInt8>
+    ) throws(Rejection) -> UnconfirmedStore {
+        var (message, store) = (message, UnconfirmedStore(since: .epoch, knownUntil: .zero))
+        while let (field, value) = try message.next(Schema.UnconfirmedStore.self, bytes) {
+            switch field {
+            case .since: store.since = try value.wallTime()
+            case .knownUntil: store.knownUntil = try value.version()
+            }
+        }
+        return store
     }
 
     private func heard(

@@ -103,6 +103,9 @@ enum Version2Writer {
             }
         }
         append(Schema.Changes.records, changes.records, to: &out)
+        if let lineage = changes.lineage {
+            out.append(Schema.Changes.lineage) { append(lineage, to: &$0) }
+        }
     }
 
     private static func append(_ entries: Entries, to out: inout [UInt8]) {
@@ -115,6 +118,21 @@ enum Version2Writer {
                 out.append(Schema.Entry.version, fixed64: entry.version)
                 out.append(Schema.Entry.digest, fixed64: entry.digest)
             }
+        }
+        if let lineage = entries.lineage {
+            out.append(Schema.Entries.lineage) { append(lineage, to: &$0) }
+        }
+    }
+
+    private static func append(_ lineage: Lineage, to out: inout [UInt8]) {
+        typealias Field = Schema.Lineage
+        if let until = lineage.forgottenUntil { out.append(Field.forgottenUntil, fixed64: until) }
+        if let name = lineage.formerName { out.append(Field.formerName, bytes: name.utf8) }
+        if lineage.lacksHistory { out.append(Field.lacksHistory, flag: true) }
+        guard let store = lineage.unconfirmed else { return }
+        out.append(Field.unconfirmed) { out in
+            out.append(Schema.UnconfirmedStore.since, fixed64: store.since)
+            out.append(Schema.UnconfirmedStore.knownUntil, fixed64: store.knownUntil)
         }
     }
 
@@ -138,9 +156,7 @@ enum Version2Writer {
         for address in reply.unsteady { out.append(Field.unsteady, bytes: address.utf8) }
         if reply.isStuttering { out.append(Field.isStuttering, flag: true) }
         for zone in reply.backlogZones { out.append(Field.backlogZones, bytes: zone.utf8) }
-        if let version = reply.forgottenUntil { out.append(Field.forgottenUntil, fixed64: version) }
-        if let name = reply.formerName { out.append(Field.formerName, bytes: name.utf8) }
-        if reply.lacksHistory { out.append(Field.lacksHistory, flag: true) }
+        append(reply.lineage, to: &out)
         if reply.lacksRemovals { out.append(Field.lacksRemovals, flag: true) }
     }
 

@@ -1,0 +1,161 @@
+/// Keeps an outdated or foreign store out of the cluster.
+///
+/// A node loads such a store as *unconfirmed* and serves from it, so that a whole cluster can
+/// return from its disks. The first peer with history judges the store, whichever of the two calls.
+/// Until then, records pass only between nodes that hold the same unconfirmed store: a peer without
+/// history that takes the records takes their fate too. A node whose store fails starts over.
+///
+/// bilibili nodes, and nodes of release 1.5 without history, cannot share a store's fate. They are
+/// sent the records all the same, so that no service is cut off. A request of release 1.5 does not
+/// show whether its sender has history, so it is refused, and anti-entropy fetches its writes.
+extension Node {
+    static let awaitsConfirmation = "one of the two nodes has a store that is not confirmed yet"
+
+    @inline(__always)
+    mutating func lineage(in step: borrowing Step) -> Lineage {
+        var lineage = Lineage()
+        lineage.forgottenUntil = forgottenUntil(in: step)
+        (lineage.formerName, lineage.lacksHistory) = (
+            restoration.formerName, !restoration.hasHistory
+        )
+        lineage.unconfirmed = restoration.knowledge.unconfirmed
+        return lineage
+    }
+
+    /// Takes what a peer says of itself. Returns whether records may pass between the two nodes.
+    /// `peer`: nil for a request without a lineage.
+    mutating func meet(_ peer: Lineage?, in step: inout Step) -> Bool {
+        beginHistoryIfFirst(at: step.wall)
+        let own = lineage(in: step)
+        guard let peer, restoration.refusal == nil else { return own.unconfirmed == nil }
+        if let refusal = peer.refusal(of: own, at: step.wall) {
+            restoration.refusal = (refusal, peer)
+            return false
+        }
+        if own.refusal(of: peer, at: step.wall) != nil { return false }
+        if !peer.lacksHistory {
+            confirm(by: peer)
+        } else if let store = peer.unconfirmed, own.lacksHistory {
+            share(store, named: peer.formerName)
+            if restoration.knowledge.unconfirmed != store { return false }
+        } else if own.unconfirmed != nil {
+            // What such a peer has forgotten must not count as known to the unconfirmed store.
+            return true
+        }
+        if let until = peer.forgottenUntil {
+            removals.noteForgotten(until: min(until, step.version))
+        }
+        return true
+    }
+
+    private mutating func confirmOwnStore() {
+        guard case .unconfirmed(_, isOwn: true) = restoration.knowledge, restoration.refusal == nil
+        else {
+            return
+        }
+        restoration.knowledge = .loaded
+    }
+
+    private mutating func confirm(by peer: Lineage) {
+        confirmOwnStore()
+        if restoration.hasHistory { return }
+        (restoration.knowledge, restoration.formerName) = (.joined, peer.formerName)
+    }
+
+    /// Two unconfirmed stores that are merged know only as much as the older.
+    private mutating func share(_ store: UnconfirmedStore, named name: String?) {
+        var (shared, isOwn) = (store, false)
+        if case .unconfirmed(let held, let wasOwn) = restoration.knowledge {
+            shared.since = min(held.since, store.since)
+            (shared.knownUntil, isOwn) = (min(held.knownUntil, store.knownUntil), wasOwn)
+        }
+        restoration.knowledge = .unconfirmed(shared, isOwn: isOwn)
+        restoration.formerName = name
+    }
+
+    /// Where no peer has history, it begins. A new cluster needs a majority of its nodes for that,
+    /// or an hour. An unconfirmed store needs all nodes, because any one may know better.
+    mutating func beginHistoryIfFirst(at wall: WallTime) {
+        if restoration.hasHistory || restoration.knowledge == .empty { return }
+        let (told, missing) = cluster.lineages
+        if told > 0, missing == 0 { confirmOwnStore() }
+        guard restoration.knowledge == .founding, !restoration.isStoreLost,
+            told >= max(1, missing) || wall - restoration.began > Transaction.absenceMin
+        else { return }
+        restoration.knowledge = .joined
+    }
+
+    mutating func noteBootstrapEnded(in step: inout Step) {
+        let knowledge = restoration.knowledge
+        if knowledge == .empty, store.isOn, !cluster.reachesNodeOfThisProject {
+            restoration.knowledge = .founding
+        }
+        // Nodes of earlier releases send a copy no tombstones.
+        if knowledge.wantsTombstones, cluster.reachesOnlyEarlierReleases {
+            removals.noteForgotten(until: step.version)
+        }
+        beginHistoryIfFirst(at: step.wall)
+        if knowledge.unconfirmed != nil, cluster.peerCount > 0, !cluster.reachesNodeOfThisProject {
+            step.log(.restoredUnconfirmed(restoration.formerName == nil ? .outdated : .foreign))
+        }
+    }
+
+    /// Called when a node of this project has sent everything.
+    mutating func noteCaughtUp(with peer: PeerIndex) {
+        guard restoration.knowledge.wantsTombstones else { return }
+        if cluster.hasHistory(peer) {
+            restoration.knowledge = .copied
+        } else if !restoration.hasHistory, store.isOn {
+            restoration.knowledge = .founding
+        }
+    }
+
+    /// Called when an instance with a lease takes the key of a permanent one. Its tombstone will
+    /// not outlast a store that has the permanent one. A node without history must not keep a
+    /// peer's store out for that.
+    mutating func noteEndOfPermanence(in version: RecordVersion) {
+        if restoration.hasHistory { removals.noteForgotten(until: version) }
+    }
+
+    /// Replaces this node by a new one, which starts with the writes that this one has acknowledged.
+    /// Nothing is undone in place, so no index or timer can keep a trace of the refused store.
+    mutating func startOver(
+        for refusal: Transaction.Refusal, by judge: Lineage, in step: inout Step
+    ) {
+        var held = Transaction(time: step.wall)
+        snapshot(at: step.moment).forEachRow { held.rows.append($0) }
+        step.log(.startingOver(refusal))
+        watches.abandon(&registry, in: &step)
+        refusePreviews(because: "this node starts over", in: &step)
+        self = successor(in: &step)
+        store.setAside(refusal)
+        (step.journal.events, step.journal.index) = (EventRing(), nil)
+        feed.restart(hasStored: false, in: &step)
+        cluster.startOver(in: &step)
+        for input in exchange(&permissions, with: []) { apply(input, Batch(), in: &step) }
+        _ = meet(judge, in: &step)
+        load(held.writes(after: restoration.keptSince(refusal)), in: &step)
+        start(at: step.now)
+    }
+
+    /// A new node with the parts that hold no records, and that the outside world waits for.
+    private func successor(in step: inout Step) -> Node {
+        var guarded = settings
+        // The port cannot be closed as at a start, so reads are refused instead.
+        if !isJoining {
+            guarded.startupProtection = max(
+                settings.startupProtection, settings.cluster.joinTimeout)
+        }
+        var next = Node(
+            settings: guarded, id: id, run: step.random.next(), seed: step.random.next(),
+            now: step.moment, makeAttachment: registry.makeAttachment,
+            scheduleFormat: registry.traffic.format)
+        (next.cluster, next.store, next.pauses, next.feed) = (cluster, store, pauses, feed)
+        (next.backlogs, next.surveys, next.consumers) = (backlogs, surveys, consumers)
+        (next.permissions, next.registry.traffic.files) = (permissions, registry.traffic.files)
+        next.restoration = Restoration(began: restoration.began)
+        next.restoration.writesSince = restoration.writesSince
+        next.restoration.isStoreLost = restoration.isStoreLost
+        return next
+    }
+}
