@@ -11,7 +11,8 @@ import Testing
         [(ExternalIDs.idsKey, id), (ExternalIDs.hostsKey, "10.0.0.1")]
     }
 
-    private func registerWatchdog(_ status: InstanceStatus = .up) {
+    private func registerWatchdog(_ status: InstanceStatus = .up, in other: CheckRig? = nil) {
+        let rig = other ?? rig
         let declared = [
             (Declarations.leaseKey, Declarations.permanent), (Declarations.checkKey, "ttl=20s"),
         ]
@@ -108,6 +109,60 @@ import Testing
         register("own")
         rig.run(seconds: 60)
         #expect(holdsRecord == [true, true, true] && rig.lists("own") == [true, true, true])
+    }
+
+    @Test func `a TTL that is kept in a mass time-out yields to the next machine`() {
+        for number in 2...12 { rig.register("h\(number)", "http://10.0.0.\(number)/ interval=2s") }
+        registerWatchdog()
+        rig.answer = { _, _ in .silent("does not answer") }
+        rig.run(seconds: 60)
+        #expect(rig.nodes.allSatisfy { $0.node.held(record)?.health == .warning })
+        register("new")
+        rig.run(seconds: 35)
+        #expect(holdsRecord == [false, false, false])
+    }
+
+    @Test func `a check that timed out beside release 1.1 yields to the next machine`() {
+        rig.cluster.withoutWitness = ["d3"]
+        rig.run(seconds: 11)
+        registerWatchdog()
+        rig.run(seconds: 60)
+        rig.cluster.withoutWitness = []
+        rig.run(seconds: 11)
+        register("new")
+        rig.run(seconds: 45)
+        #expect(holdsRecord == [false, false, false] && rig.lists("new") == [true, true, true])
+    }
+
+    @Test func `a node of another zone that has missed heartbeats removes no check`() throws {
+        let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
+        registerWatchdog(in: rig)
+        // A node passes no heartbeat on that it has from a peer of its zone.
+        var heartbeat = Changes(isSameZone: true)
+        let version = try #require(rig["d1"].node.held(record)).version
+        heartbeat.renew(record, version: version, silence: .zero)
+        rig.run(seconds: 25) { rig["d1"].hear(heartbeat) }
+        rig.register("own", "ttl=24h", more: metadata(id: "own"))
+        rig.run(seconds: 5) { rig["d1"].hear(heartbeat) }
+        rig.run(seconds: 90)
+        #expect(rig.nodes.allSatisfy { $0.node.held(record) != nil })
+        #expect(rig.lists("own") == [false, false])
+    }
+
+    @Test func `a heartbeat that seems older than its check makes no service an heir`() {
+        register("own")
+        rig.run(seconds: 5)
+        registerWatchdog()
+        rig.run(seconds: 5)
+        let alone = CheckRig()
+        alone.cluster.wait(rig.cluster.now.wall - alone.cluster.now.wall)
+        var copies = [key("own"), record].compactMap {
+            rig["d1"].node.records.record(of: $0, at: rig.cluster.now.monotonic)
+        }
+        copies[1].silence = TimeSpan.minute
+        alone["d1"].hear(copies)
+        alone.run(seconds: 60)
+        #expect(alone["d1"].node.held(record) != nil && alone.lists("own") == [false])
     }
 
     @Test func `a check that has failed stays`() {

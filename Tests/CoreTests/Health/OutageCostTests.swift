@@ -31,6 +31,31 @@ struct OutageCostTests {
         #expect(crossing.count { if case .inquiries = $0.exchange { true } else { false } } == 0)
     }
 
+    @Test func `a node that starts with an old time-out shows the reason in the zone's log`() {
+        hang()
+        var stored = Transaction(time: rig.cluster.now.wall, rows: [])
+        rig["e1"].node.snapshot(at: rig["e1"].now).forEachRow { stored.rows.append($0) }
+        let old = rig.mark("h0", at: "e1")
+        rig.cluster.kill("e1")
+        rig.results["box"] = .silent("has no route")
+        rig.run(seconds: 90)
+        rig.start("e1", stored: stored)
+        rig.run(seconds: 30)
+        #expect(rig.mark("h0") != old && rig.mark("h0", at: "e1") == rig.mark("h0"))
+    }
+
+    @Test func `another zone shows the new reason of a time-out after a link was cut`() {
+        hang()
+        let old = rig.mark("h0", at: "e1")
+        rig.cluster.cut("d2", "e1")
+        rig.results["box"] = .silent("has no route")
+        rig.run(seconds: 8)
+        rig.cluster.cuts = []
+        rig.run(seconds: 30)
+        #expect(rig.mark("h0") != old)
+        #expect((0..<20).allSatisfy { rig.mark("h\($0)", at: "e1") == rig.mark("h\($0)") })
+    }
+
     @Test(arguments: ["d1", "d2"])
     func `no node speaks for a peer that it cannot reach`(node: String) {
         hang()

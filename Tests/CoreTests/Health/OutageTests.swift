@@ -231,6 +231,18 @@ import Testing
         #expect(liveness("h1") == [isPod ? .healthy : .unreachable])
     }
 
+    @Test func `a node that has missed the open port of a permanent instance gets its time-out`() {
+        for host in hosts[..<3] { rig.register(host) }
+        run(seconds: 5)
+        let table = rig["e1"].node.checks.table
+        for index in table.entries.indices where table.entries[index] != nil {
+            rig["e1"].node.checks.table.update(index) { ($0.latest, $0.accepted) = (nil, nil) }
+        }
+        switchOff(["h0"])
+        run(seconds: 40)
+        #expect(allList(hosts[1..<3]))
+    }
+
     @Test func `instances that cannot be probed keep no dead one in`() {
         for host in hosts[1..<9] { rig.results[host] = timeout }
         for host in hosts[..<9] { rig.register(host) }

@@ -273,6 +273,25 @@ struct EvacuationTests {
         #expect(ended.state?.statusForGoNodes == .up && ended.version > sent.version)
     }
 
+    @Test func `a bilibili node is overruled only when no earlier release would undo it`() throws {
+        let cluster = TestCluster()
+        (cluster.current, cluster.withoutWitness) = (["d1", "d2"], ["d2"])
+        _ = cluster.record("go", isGo: true)
+        let node = cluster.start("d1", seeds: ["d2", "go"])
+        cluster.start("d2", seeds: ["d1"])
+        node.fill(["x": 1, "y": 1])
+        cluster.wait(11 * TimeSpan.second)
+        node.steering(.zone("x"), .forAnHour)
+        cluster.wait(TimeSpan.second)
+        let written = RecordVersion(at: node.now.wall)
+        _ = node.register("x0", zone: "x", sender: .ownZone, version: written)
+        cluster.wait(3 * TimeSpan.second)
+        #expect(node.node.held(key("x0", zone: "x"))?.version == written)
+        cluster.kill("d2")
+        cluster.wait(15 * TimeSpan.second)
+        #expect(try #require(node.node.held(key("x0", zone: "x"))).version > written)
+    }
+
     @Test func `a bilibili node at the address of an earlier peer follows no schedule`() {
         let cluster = TestCluster()
         cluster.current = ["d1", "d2"]

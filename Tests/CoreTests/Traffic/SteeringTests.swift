@@ -26,6 +26,16 @@ struct SteeringTests {
         #expect(node.steer(.schedule(app), .end)?.code == -404)
     }
 
+    @Test func `a file that is shown without an empty zone has another digest`() throws {
+        let file = ZoneSchedule(rules: [rule("x", to: "x"), rule("y", to: "y")]) { _ in [] }
+        func digest(_ zones: String...) throws -> UInt64 {
+            let weights = zones.map { ZoneWeight(name: Array($0.utf8), weight: 1) }
+            return try #require(Steering(file: file).schedule(for: weights, .init())).digest
+        }
+        #expect(try digest("x", "y") == file.digest)
+        #expect(try Set([digest("x"), digest("y"), file.digest]).count == 3)
+    }
+
     @Test func `a zone keeps its proportion of the mark, and the others share the rest by weight`()
     {
         node.fill(["x": 10, "y": 10, "z": 30])
