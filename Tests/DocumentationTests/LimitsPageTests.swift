@@ -157,7 +157,7 @@ import Testing
                 "nodes": [settings.node.cluster.nodesMax, Cluster.membersReadMax],
                 "seeds": [Configuration.nodesMax, Configuration.zonesMax, Configuration.seedsMax],
                 "writes queued": [settings.node.cluster.outboxMax],
-                "waiting operator actions": [settings.node.cluster.outboxMax],
+                "registrations that": [NewestInstances.countMax],
                 "concurrent requests": [settings.goNodes.writesMax],
                 "`fetch/all`": [PeerReplyReader.bytesPerValue],
             ])
