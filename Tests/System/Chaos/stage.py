@@ -192,7 +192,7 @@ class Stage:
             self.callers.unsettled, {each for each in MACHINES if self.has(Effect.DEATH, each)}))
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.pods.unfilled)
-        self.wait_for(successor.overridden)
+        self.wait_for(successor.misjudged)
         if self.mirror:
             self.wait_for(self.mirror.unsettled)
         if self.agent:

@@ -1,6 +1,7 @@
-"""A client of Eureka that sets the override DOWN for itself and dies, and its successor.
+"""Two clients of Eureka that set the override DOWN for themselves and die, and their successors.
 
-The successor has the same ID, and registers at each node that lacks the instance.
+An operator has taken one of the two out of service before. A successor has the same ID, and
+registers at each node that lacks the instance.
 """
 import contextlib
 import itertools
@@ -9,33 +10,43 @@ from cast import LEASE, NODES
 from clock import Clock
 from web import Connection, Refused
 
-PATH = "/eureka/apps/SUCCEEDED"
+FREE_APP, HELD_APP = "SUCCEEDED", "OUT-OF-SERVICE"
+# The status that the successor must have, by its app.
+WANTED = {FREE_APP: "UP", HELD_APP: "OUT_OF_SERVICE"}
 FIRST_PORT, SECOND_PORT = 81, 82
 
 
-def register(node: str, port: int, lease: int) -> None:
-    Connection(node, 1).json("POST", PATH, {"instance": {
-        "instanceId": "one", "app": "SUCCEEDED", "hostName": "one.invalid", "status": "UP",
+def register(node: str, app: str, port: int, lease: int) -> None:
+    Connection(node, 1).json("POST", f"/eureka/apps/{app}", {"instance": {
+        "instanceId": "one", "app": app, "hostName": "one.invalid", "status": "UP",
         "ipAddr": "one.invalid", "port": {"$": port, "@enabled": "true"},
         "dataCenterInfo": {"name": "MyOwn"}, "leaseInfo": {"durationInSecs": lease}}})
 
 
-def held(node: str) -> tuple[int, str] | None:
-    """The port and the override."""
+def override(app: str, query: str) -> None:
+    Connection(NODES[0], 5).json("PUT", f"/eureka/apps/{app}/one/status?{query}")
+
+
+def status(node: str, app: str) -> dict[int, str]:
+    """By the instance's port. Empty if the node lacks the instance."""
     try:
-        instance = Connection(node, 1).json("GET", f"{PATH}/one")["instance"]
+        instance = Connection(node, 1).json("GET", f"/eureka/apps/{app}/one")["instance"]
     except Refused as error:
         if ": 404 " in str(error):
-            return None
+            return {}
         raise
-    return instance["port"]["$"], instance["overriddenStatus"]
+    return {instance["port"]["$"]: instance["status"]}
 
 
 def set_up() -> list[str]:
-    """The lease ends among the faults."""
-    register(NODES[0], FIRST_PORT, 3 * LEASE)
-    Connection(NODES[0], 5).json("PUT", f"{PATH}/one/status?value=DOWN&lastDirtyTimestamp=1")
-    return [f"{node} lacks an override" for node in NODES if held(node) != (FIRST_PORT, "DOWN")]
+    """The leases end among the faults."""
+    for app in WANTED:
+        register(NODES[0], app, FIRST_PORT, 3 * LEASE)
+        if app == HELD_APP:
+            override(app, "value=OUT_OF_SERVICE")
+        override(app, "value=DOWN&lastDirtyTimestamp=1")
+    return [f"{node} lacks the override in {app}" for node in NODES for app in WANTED
+            if status(node, app).get(FIRST_PORT, "UP") == "UP"]
 
 
 def play(clock: Clock) -> None:
@@ -43,10 +54,13 @@ def play(clock: Clock) -> None:
         if not clock.sleep(1):
             return
         with contextlib.suppress(OSError, Refused):
-            if held(node) is None:
-                register(node, SECOND_PORT, 3600)
+            for app in WANTED:
+                if not status(node, app):
+                    register(node, app, SECOND_PORT, 3600)
 
 
-def overridden() -> list[str]:
-    return [f"{node} gives a successor the override of its predecessor" for node in NODES
-            if held(node) == (SECOND_PORT, "DOWN")]
+def misjudged() -> list[str]:
+    """Self-preservation may have kept a predecessor, and then there is no successor."""
+    return [f"{node} gives the successor in {app} the status {found}, and not {wanted}"
+            for node in NODES for app, wanted in WANTED.items()
+            if (found := status(node, app).get(SECOND_PORT, wanted)) != wanted]
