@@ -2,6 +2,8 @@
 
 Each second one instance comes and one goes, and the stand-in restarts empty from time to time.
 Those of `STEADY` never change. The provider of one of them keeps moving to the nodes and back.
+The providers of `BESIDE` stay registered at the nodes and out of traffic, while the stand-in calls
+them healthy and keeps changing their metadata, so that the mirror rewrites their copies.
 """
 import contextlib
 import itertools
@@ -10,8 +12,9 @@ import socket
 import subprocess
 from functools import partial
 
-from cast import ENV, NODES, SHARED_MACHINES, ZONES
+from cast import ENV, NODES, SHARED_MACHINES, ZONES, ip_of
 from clock import Clock
+from operators import Operators
 from processes import Launcher, addresses
 from web import Connection, Refused
 
@@ -20,15 +23,44 @@ MACHINE = SHARED_MACHINES[1]
 # An instance is known by its port.
 STEADY = [1, 2, 3]
 MIGRANT = STEADY[0]
+DRAINED, FAILING = BESIDE = [4, 5]
 # At the start of each so many seconds, the stand-in refills with one instance a second.
 RESTART_PERIOD = 25
 KEEP_MISSING = "12s"
 
 
+def host_of(port: int) -> str:
+    """No node reaches 192.0.2.1, whereas the machine refuses the connection of a check."""
+    return ip_of(MACHINE) if port == FAILING else "192.0.2.1"
+
+
+def write(node: str, route: str, port: int) -> None:
+    """Registers or deregisters the provider itself."""
+    metadata = {"discovery.lease": "permanent"}
+    if port == FAILING:
+        metadata["discovery.check"] = "tcp interval=1s timeout=1s initial=critical"
+    Connection(node, 1).native(
+        "POST", route, appid=APP, zone=ZONES[0], hostname=f"own-{port}", status=1,
+        addrs=f"http://{host_of(port)}:{port}", metadata=json.dumps(metadata))
+
+
+def register_beside(operators: Operators) -> list[str]:
+    """Before the mirror starts: beside a copy that is up, a check would start as passing."""
+    # A node checks only the address that a registration comes from.
+    with operators.network.on(MACHINE):
+        for port in BESIDE:
+            write(NODES[0], "register", port)
+    drain = {"env": ENV, "appid": APP, "zone": ZONES[0], "hostname": f"own-{DRAINED}",
+             "seconds": "3600", "reason": "chaos"}
+    operators.give("drain", drain, itertools.repeat(NODES[0]))
+    return []
+
+
 class Mirror:
     def __init__(self, launcher: Launcher, clock: Clock) -> None:
         self.launcher, self.clock = launcher, clock
-        self.version, self.is_changing, self.steps = len(STEADY) + 2, False, 0
+        self.version, self.is_changing, self.steps = len(STEADY + BESIDE) + 2, False, 0
+        self.kept_out = BESIDE
         with launcher.network.on(MACHINE):
             self.listener = socket.create_server(("127.0.0.1", 0))
         clock.spawn(self.accept)
@@ -68,16 +100,22 @@ class Mirror:
             if not self.clock.sleep(1) or not self.is_changing:
                 return
             with contextlib.suppress(OSError, Refused):
-                Connection(node, 1).native(
-                    "POST", route, appid=APP, zone=ZONES[0], hostname="own", status=1,
-                    addrs=f"http://192.0.2.1:{MIGRANT}",
-                    metadata='{"discovery.lease": "permanent"}')
+                write(node, route, MIGRANT)
+
+    def deregister_beside(self) -> list[str]:
+        """The copies must then be listed, which also shows that the nodes have held them."""
+        self.kept_out = []
+        for port in BESIDE:
+            # An earlier try may have removed the provider.
+            with contextlib.suppress(Refused):
+                write(NODES[0], "cancel", port)
+        return []
 
     def is_refilling(self) -> bool:
-        return self.version % RESTART_PERIOD <= len(STEADY)
+        return self.version % RESTART_PERIOD <= len(STEADY + BESIDE)
 
     def ports(self, version: int) -> list[int]:
-        return [*STEADY, 100 + version][:version % RESTART_PERIOD]
+        return [*STEADY, *BESIDE, 100 + version][:version % RESTART_PERIOD]
 
     def applications(self, is_delta: bool) -> object:
         """A delta has the removals since the last restart."""
@@ -85,8 +123,9 @@ class Mirror:
         removed = range(100 + version - version % RESTART_PERIOD, 100 + version)
         return {"applications": {"apps__hashcode": str(version), "application": [{
             "name": APP, "instance": [{
-                "instanceId": f"i{port}", "app": APP, "hostName": "192.0.2.1", "status": "UP",
-                "ipAddr": "192.0.2.1", "port": {"$": port}, "dataCenterInfo": {"name": "MyOwn"},
+                "instanceId": f"i{port}", "app": APP, "hostName": host_of(port), "status": "UP",
+                "ipAddr": host_of(port), "port": {"$": port}, "dataCenterInfo": {"name": "MyOwn"},
+                "metadata": {"revision": str(version)} if port in BESIDE else {},
                 "actionType": "DELETED" if is_delta else "ADDED",
             } for port in (removed if is_delta else self.ports(version))]}]}}
 
@@ -108,13 +147,14 @@ class Mirror:
     def require_steady(self, node: str) -> None:
         while self.clock.sleep(0.5):
             with contextlib.suppress(OSError, Refused):
-                steady = [port for port in self.listed(node) if port in STEADY]
-                if steady != STEADY:
-                    raise RuntimeError(
-                        f"{node} lists the steady providers {steady} at {self.clock.now():.1f} s")
+                ports = [port for port in self.listed(node) if port in STEADY + self.kept_out]
+                if ports != STEADY:
+                    raise RuntimeError(f"{node} lists the mirrored ports {ports}, and not "
+                                       f"{STEADY}, at {self.clock.now():.1f} s")
 
     def unsettled(self) -> list[str]:
         """Stops the changes. The nodes that list other instances than the stand-in."""
         self.is_changing = False
-        return [f"{node} lists the mirrored ports {listed}" for node in NODES
-                if (listed := self.listed(node)) != self.ports(self.version)]
+        wanted = [port for port in self.ports(self.version) if port not in self.kept_out]
+        return [f"{node} lists the mirrored ports {listed}, and not {wanted}" for node in NODES
+                if (listed := self.listed(node)) != wanted]

@@ -8,13 +8,13 @@ from functools import partial
 from pathlib import Path
 
 import ads
+import mirror
 import successor
 from agent import Agent, occasion
 from callers import Callers
 from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within, zone_of
 from clock import Clock
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
-from mirror import Mirror
 from network import Network, command
 from operators import Operators
 from plan import Plan
@@ -54,7 +54,7 @@ class Stage:
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.agent: Agent | None = None
-        self.mirror: Mirror | None = None
+        self.mirror: mirror.Mirror | None = None
         self.links: frozenset[Link] = frozenset()
         # The faults in effect, and when each really began.
         self.active: dict[Fault, float] = {}
@@ -87,7 +87,8 @@ class Stage:
             self.wait_for(self.agent.set_up)
         if not self.plan.released:
             self.wait_for(successor.set_up)
-            self.mirror = Mirror(self.launcher, self.clock)
+            self.wait_for(partial(mirror.register_beside, self.operators))
+            self.mirror = mirror.Mirror(self.launcher, self.clock)
             self.wait_for(self.mirror.unsettled)
 
     def start_nodes(self) -> None:
@@ -194,6 +195,8 @@ class Stage:
         self.wait_for(self.pods.unfilled)
         self.wait_for(successor.misjudged)
         if self.mirror:
+            self.wait_for(self.mirror.unsettled)
+            self.wait_for(self.mirror.deregister_beside)
             self.wait_for(self.mirror.unsettled)
         if self.agent:
             self.wait_for(self.agent.unsettled)
