@@ -49,6 +49,8 @@ class Plan:
             [each for each in SHAPES if each != "outages" or seconds >= ROUND_SECONDS])
         if seed % 4 == 0 and seconds >= ROUND_SECONDS and not is_mixed:
             self.shape = "ailing"
+        # Whether the node with a foreign store starts while it is cut off from its peers.
+        self.joins_cut_off = seed % 3 == 0 and not is_mixed
         # The link between the zones; None: it is perfect.
         self.link = Quality(100, 1, 10) if self.shape == "ailing" else None
         # Instances in each zone that only dilute the others, so that self-preservation stays off.

@@ -8,16 +8,17 @@ from functools import partial
 from pathlib import Path
 
 import ads
+import foreign
 import mirror
 import successor
 from agent import Agent, occasion
 from callers import Callers
-from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within, zone_of
+from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within
 from clock import Clock
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
 from network import Network, command
 from operators import Operators
-from plan import Plan
+from plan import Plan, both_ways
 from pods import Pods
 from problems import Problems
 from processes import Launcher, Node
@@ -30,7 +31,6 @@ from web import Connection, Refused
 PATIENCE_SECONDS = 60
 # A stuttering node runs in the last second of each period.
 STUTTER_PERIOD = 5
-FOREIGN_APP = "of-staging"
 
 
 class Stage:
@@ -70,7 +70,7 @@ class Stage:
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
         self.wait_for(self.strangers)
-        self.wait_for(self.foreigners)
+        self.wait_for(self.misled)
         self.pods = Pods(self.launcher, self.clock)
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
@@ -95,28 +95,34 @@ class Stage:
         """The last node of this release joins the running cluster with a foreign store."""
         last = self.nodes[max(set(NODES) - set(self.plan.released))]
         last.start_in_other_cluster()
-        self.wait_for(partial(self.register_foreigner, last.name))
+        self.wait_for(partial(foreign.register, last.name, foreign.APP))
         last.stop()
-        others = [node for node in self.nodes.values() if node is not last]
-        for node in others:
-            node.set(killed=False, paused=False, full=False)
-        self.wait_for(partial(self.foreigners, [node.name for node in others]))
+        others = [name for name in NODES if name != last.name]
+        for name in others:
+            self.nodes[name].set(killed=False, paused=False, full=False)
+        self.wait_for(partial(foreign.listing, others))
+        if not self.plan.released:
+            # A node that has met no other node has no history, and so cannot judge a store.
+            self.wait_for(partial(self.strangers, others))
+            for name in others:
+                self.clock.spawn(partial(foreign.require_unlisted, self.clock, name))
+        if self.plan.joins_cut_off:
+            self.network.cut(both_ways([last.name], others))
         last.set(killed=False, paused=False, full=False)
+        if self.plan.joins_cut_off:
+            self.wait_for(partial(foreign.lacking, foreign.APP, [last.name]))
+            self.wait_for(partial(foreign.register, last.name, foreign.KEPT_APP))
+            self.network.cut([])
 
-    def register_foreigner(self, node: str) -> list[str]:
-        Connection(node, 5).native(
-            "POST", "register", appid=FOREIGN_APP, zone=zone_of(node), hostname="db", status=1,
-            addrs="tcp://db.invalid:5432", metadata='{"discovery.lease": "permanent"}')
-        return []
+    def misled(self) -> list[str]:
+        """The nodes that list the foreign store's instance, or lack the write beside it."""
+        return foreign.listing() + (
+            foreign.lacking(foreign.KEPT_APP) if self.plan.joins_cut_off else [])
 
-    def foreigners(self, nodes: Sequence[str] = NODES) -> list[str]:
-        return [f"{node} lists the instance of a foreign store" for node in nodes
-                if FOREIGN_APP in str(Connection(node, 5).native("GET", "fetch/all"))]
-
-    def strangers(self) -> list[str]:
-        return [f"{each.node} cannot reach a peer" for each in self.readers if len(NODES) != sum(
+    def strangers(self, nodes: Sequence[str] = NODES) -> list[str]:
+        return [f"{node} cannot reach a peer" for node in nodes if len(nodes) != sum(
             peer["status"] == 0
-            for peer in each.connection.native("GET", "nodes", all_zones="true"))]
+            for peer in Connection(node, 5).native("GET", "nodes", all_zones="true"))]
 
     def register_crowd(self) -> list[str]:
         for zone, number in itertools.product(ZONES, range(self.plan.crowd)):
@@ -186,7 +192,7 @@ class Stage:
                 self.mirror.step()
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
-        self.wait_for(self.foreigners)
+        self.wait_for(self.misled)
         self.wait_for(self.operators.disobedient)
         self.wait_for(self.steering.unsettled)
         self.wait_for(partial(
