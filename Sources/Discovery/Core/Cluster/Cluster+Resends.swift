@@ -40,12 +40,11 @@ extension Cluster {
     }
 
     /// No comparison finds a tombstone that a peer lacks. Without these tombstones, the peer would
-    /// take a deregistered instance back from an old store.
+    /// take a deregistered instance back from an old store. Replication brings it the later ones, so
+    /// the keys are taken at the first contact. They wait until the peer is a target.
     mutating func sendTombstones(to peer: PeerIndex, _ removals: Removals) {
         let (index, node) = (peer.index, peers[peer.index].node)
-        guard peers[index].target != nil,
-            exchange(&peers[index].resends.tombstonesFor, with: node) != node
-        else { return }
+        if exchange(&peers[index].resends.tombstonesFor, with: node) == node { return }
         peers[index].resends.tombstones = removals.lastingKeys
     }
 
@@ -53,7 +52,7 @@ extension Cluster {
     @inline(__always)
     mutating func hasResends(for peer: PeerIndex) -> Bool {
         peers[peer.index].resends.isGathering
-            || (peers[peer.index].resends.hasRecords && peers[peer.index].isReachable)
+            || (peers[peer.index].hasResends && peers[peer.index].isReachable)
     }
 
     mutating func advanceResends(
@@ -99,7 +98,7 @@ extension Cluster {
             if let (slot, _) = peers[peer].resends.records.popFirst() {
                 peers[peer].outbox.append(registry[slot].key, as: .repair, since: now)
             }
-            if let key = peers[peer].resends.tombstones.popFirst() {
+            if peers[peer].target != nil, let key = peers[peer].resends.tombstones.popFirst() {
                 peers[peer].outbox.append(key, as: .repair, since: now)
             }
         }

@@ -172,6 +172,9 @@ struct Peer {
         outbox.holds(key) || batches.contains { $0.writes.contains { $0.key == key } }
     }
 
+    @inline(__always)
+    var hasResends: Bool { resends.count > 0 || target != nil && !resends.tombstones.isEmpty }
+
     /// Whether clients get their responses only once the peer has their writes.
     var isAwaited: Bool { target == .ownZone && isReachable }
 

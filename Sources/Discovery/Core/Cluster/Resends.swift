@@ -14,11 +14,9 @@ struct Resends {
     @inline(__always)
     var count: Int { records.count + verdicts.count }
     @inline(__always)
-    var hasRecords: Bool { count > 0 || !tombstones.isEmpty }
-    @inline(__always)
     var isGathering: Bool { !buckets.isEmpty || sweep.isRunning }
 
-    /// The tombstones still go to the peer, so that it need not get them again as the next relay.
+    /// The peer may become the relay again, and then gets only the rest of the tombstones.
     mutating func dropObservations() {
         self = Resends(tombstones: tombstones, tombstonesFor: tombstonesFor)
     }
