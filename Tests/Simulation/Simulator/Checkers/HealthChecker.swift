@@ -95,7 +95,9 @@ final class HealthChecker: Checker {
 
     private func misowned(_ provider: Provider, among aware: [Host], _ world: World) -> String? {
         guard let all = checkers[provider.index] else { return "is checked by no node" }
-        let hosts = Set(all.filter { $1 > world.healedAt + Self.aftermath }.keys)
+        // A delayed inquiry still asks for checks.
+        let delay = world.options.faults.contains(.delays) ? world.options.slowestDelay : .zero
+        let hosts = Set(all.filter { $1 > world.healedAt + delay + Self.aftermath }.keys)
         if hosts.count > 1 { return "is checked by \(hosts.count) nodes" }
         let zone = String(decoding: provider.key.packed[provider.key.zone.range], as: UTF8.self)
         let near = aware.filter { $0.zoneName == zone }.map(\.index)
