@@ -159,7 +159,7 @@ def test_a_provider_that_moves_is_listed_once_at_every_moment(programs, source, 
     assert listed(node, "web") == ["native"]
 
 
-def test_a_provider_that_crashes_and_goes_back_is_found_again(programs, source, node):
+def test_a_provider_that_goes_back_is_found_again_once_it_is_deregistered(programs, source, node):
     source.add("web")
     Mirror(programs, "consul", source.url, node, env=AS_ADMIN)
     eventually(lambda: listed(node, "web"))
@@ -172,8 +172,11 @@ def test_a_provider_that_crashes_and_goes_back_is_found_again(programs, source, 
         source.add("web", status="critical")
         eventually(
             lambda: run("consul", source.url, node, "--dry-run", env=AS_ADMIN).returncode == 0)
-        assert listed(node, "web") == own
         source.add("web")
+        eventually(
+            lambda: run("consul", source.url, node, "--dry-run", env=AS_ADMIN).returncode == 0)
+        assert listed(node, "web") == own and listed(node, "web", status=1) == []
+        assert status_of("PUT", f"http://{node}/v1/agent/service/deregister/web-1") == 200
         eventually(lambda: listed(node, "web", status=1) == copy)
 
 

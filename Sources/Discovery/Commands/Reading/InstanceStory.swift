@@ -72,9 +72,9 @@ struct InstanceStory {
         let silent = instance.silentMilliseconds / 1000
         if instance.isSuperseded {
             return
-                "\(hostname) is an unlisted copy, because its provider has its own registration, or "
-                + "a newer copy. If the provider has gone back to the mirrored registry, deregister "
-                + "it here."
+                "\(hostname) is an unlisted copy, because its provider has its own registration, "
+                + "or a newer copy. If the provider has gone back to the mirrored registry, "
+                + "deregister its own registration."
         }
         if let finding = instance.critical {
             let state = instance.state ?? "critical"

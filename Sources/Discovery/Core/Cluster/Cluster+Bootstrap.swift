@@ -37,6 +37,8 @@ extension Cluster {
     @inline(__always)
     var hasStarted: Bool { if case .notBegun = bootstrap { false } else { true } }
 
+    var isBootstrapping: Bool { bootstrap.isRunning }
+
     /// Begins a round with all seeds at once. `canServe`: the store had everything, so the node
     /// waits only briefly.
     mutating func start(canServe: Bool, at now: Instant) {

@@ -38,6 +38,12 @@ extension Cluster {
         return PeerLink.Flight(call: call.id, sent: step.now)
     }
 
+    /// Returns the number of a call whose result says nothing of the peer; nil if the peer has
+    /// left.
+    mutating func ask(_ address: String, _ query: Exchange, in step: inout Step) -> UInt64? {
+        others.first { peers[$0].address == address }.map { call($0, query, in: &step).call }
+    }
+
     func messageBytes(to peer: PeerIndex) -> Int { peers[peer.index].link.batchBytes(settings) }
 
     /// Inquiries give way to a backlog. They keep the least window, because they decide on traffic.

@@ -40,8 +40,8 @@ extension Cluster {
     }
 
     /// No comparison finds a tombstone that a peer lacks. Without these tombstones, the peer would
-    /// take a deregistered instance back from an old store. Replication brings it the later ones, so
-    /// the keys are taken at the first contact. They wait until the peer is a target.
+    /// take a deregistered instance back from an old store. Replication brings it the later ones,
+    /// so the keys are taken at the first contact. They wait until the peer is a target.
     mutating func sendTombstones(to peer: PeerIndex, _ removals: Removals) {
         let (index, node) = (peer.index, peers[peer.index].node)
         if exchange(&peers[index].resends.tombstonesFor, with: node) == node { return }

@@ -23,7 +23,7 @@ struct Cluster {
     var clock: ClusterClock
     var bootstrap = Bootstrap.notBegun
     /// This node's, as of the present step.
-    var lineage = Lineage()
+    private(set) var lineage = Lineage()
     /// Whether the members are to be read again: `infra.discovery` has changed, or a refused member
     /// may find room.
     var areMembersStale = false
@@ -62,6 +62,7 @@ struct Cluster {
     }
 
     mutating func setSettings(_ new: ClusterSettings) { settings = new }
+    mutating func setLineage(_ new: Lineage) { lineage = new }
 
     /// Adds a peer unless the address is known. Returns the peer's index, or nil if there are too
     /// many peers. A configured node always finds room.
@@ -129,6 +130,8 @@ struct Cluster {
 
     /// One index for each other node.
     var others: [Int] { peers.indices.filter { peers[$0].state != .thisNode && !isAlias($0) } }
+
+    var otherPeers: [Peer] { others.map { peers[$0] } }
 
     func wall(at instant: Instant) -> WallTime { clock.wall(at: instant) }
 

@@ -117,15 +117,16 @@ extension Node {
         if restoration.hasHistory { removals.noteForgotten(until: version) }
     }
 
-    /// Replaces this node by a new one, which starts with the writes that this one has acknowledged.
-    /// Nothing is undone in place, so no index or timer can keep a trace of the refused store.
+    /// Replaces this node by a new one, which starts with the writes that this one has
+    /// acknowledged. Nothing is undone in place, so no index or timer can keep a trace of the
+    /// refused store.
     mutating func startOver(
         for refusal: Transaction.Refusal, by judge: Lineage, in step: inout Step
     ) {
         var held = Transaction(time: step.wall)
         snapshot(at: step.moment).forEachRow { held.rows.append($0) }
         step.log(.startingOver(refusal))
-        watches.abandon(&registry, in: &step)
+        watches.abandon(&registry, with: Self.stopping, in: &step)
         refusePreviews(because: "this node starts over", in: &step)
         self = successor(in: &step)
         store.setAside(refusal)

@@ -30,9 +30,9 @@ extension Node {
     }
 
     /// Gives the lease the zone whose link its heartbeats depend on, for its horizon and for
-    /// self-preservation: the zone of the record's origin, if that is another zone than this node's.
-    /// Otherwise only the way from the zone where the instance is listed can break. The origin of an
-    /// update says nothing, because an operator may act in any zone.
+    /// self-preservation: the zone of the record's origin, if that is another zone than this
+    /// node's. Otherwise only the way from the zone where the instance is listed can break. The
+    /// origin of an update says nothing, because an operator may act in any zone.
     mutating func placeLease(of slot: Slot) {
         guard cluster.hasOtherZone, registry.amendments[slot] == nil,
             case let held = registry[slot],

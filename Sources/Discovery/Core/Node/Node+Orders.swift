@@ -44,8 +44,9 @@ extension Node {
         return log.isEmpty || state.setOrders(log, clientStatus: status, settings)
     }
 
-    /// An instance's own report outdoes only the operator actions that its node knows of. All reports
-    /// after one action get the same odd version, so the newest record decides between them.
+    /// An instance's own report outdoes only the operator actions that its node knows of. All
+    /// reports after one action get the same odd version, so the newest record decides between
+    /// them.
     private func ownReportVersion(at slot: Slot) -> RecordVersion {
         let (held, known) = (registry[slot], registry.orderLog(of: slot).versions.override)
         let isOperators = held.orders.override != nil && !held.content.hasOwnOverride

@@ -2,7 +2,7 @@
 extension Node {
     /// The cluster's part of a step, after the inputs have been applied.
     mutating func advanceCluster(in step: inout Step) {
-        if cluster.peerCount > 0 { cluster.lineage = lineage(in: step) }
+        if cluster.peerCount > 0 { cluster.setLineage(lineage(in: step)) }
         if cluster.needsMembers {
             let departures = cluster.updateMembers(registry, own: own.key, in: &step)
             noteMembers(after: departures, at: step.moment)

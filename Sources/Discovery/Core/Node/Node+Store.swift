@@ -5,7 +5,7 @@ extension Node {
     mutating func saveDue(eventCount: Int) -> Instant? {
         guard store.isOn, cluster.hasStarted else { return nil }
         // A file that the seeds refuse is set aside as it was found.
-        if cluster.bootstrap.isRunning, restoration.knowledge.unconfirmed != nil, !isStopping {
+        if restoration.knowledge.unconfirmed != nil, cluster.isBootstrapping, !isStopping {
             return nil
         }
         return store.nextDue(

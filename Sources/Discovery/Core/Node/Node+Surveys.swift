@@ -41,12 +41,12 @@ extension Node {
         in step: inout Step
     ) {
         var survey = Survey(subject: subject, permit: permit)
-        for index in cluster.others {
-            let peer = cluster.peers[index]
-            if peer.isReachable, survey.leavesOut(peer) { continue }
+        for peer in cluster.otherPeers where !(peer.isReachable && survey.leavesOut(peer)) {
             survey.members.insert(peer.address)
-            if peer.isReachable, !peer.gaps.contains(.exchange) {
-                survey.missing[cluster.call(index, query, in: &step).call] = peer.address
+            if peer.isReachable, !peer.gaps.contains(.exchange),
+                let call = cluster.ask(peer.address, query, in: &step)
+            {
+                survey.missing[call] = peer.address
             } else {
                 survey.unheard.append(peer.address)
             }
@@ -75,9 +75,9 @@ extension Node {
         case (.history, .answered(.history(let page))):
             guard feed.history.take(page, from: address, registry, in: &step) else { break }
             if let query = feed.history.nextQuery(eventCount: step.journal.events.total),
-                let peer = cluster.others.first(where: { cluster.peers[$0].address == address })
+                let next = cluster.ask(address, query, in: &step)
             {
-                survey.missing[cluster.call(peer, query, in: &step).call] = address
+                survey.missing[next] = address
             } else {
                 survey.unheard.append(address)
             }

@@ -65,8 +65,8 @@ extension Registry {
         }
     }
 
-    /// Whether a registration takes the place of a copy that is in traffic. The source's checks then
-    /// count as passed, or the provider would be missing until its first check here.
+    /// Whether a registration takes the place of a copy that is in traffic. The source's checks
+    /// then count as passed, or the provider would be missing until its first check here.
     func hasServingCopy(of key: InstanceKey, _ content: InstanceContent) -> Bool {
         guard let app = findApp(key.app.packed.span) else { return false }
         return counterparts(of: key, content, in: app).map { self[$0] }.contains {

@@ -65,16 +65,6 @@ extension InstanceContent {
     }
 }
 
-extension SetRequest.Change {
-    /// Whether an instance reports of itself that it takes no traffic.
-    var isOwnFailureReport: Bool {
-        guard isOwnReport, case .merged(let entries) = metadata else { return false }
-        return entries.contains {
-            Orders.Kind($0) == .override && !$0.value.isEmpty && !$0.value.elementsEqual("UP".utf8)
-        }
-    }
-}
-
 extension Record.State {
     var orders: Orders { content.hasReservedKey ? Orders(content, orderVersions) : Orders() }
 

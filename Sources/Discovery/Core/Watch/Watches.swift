@@ -95,9 +95,9 @@ struct Watches {
     }
 
     /// The same for a node that takes no further step.
-    mutating func abandon(_ registry: inout Registry, in step: inout Step) {
+    mutating func abandon(_ registry: inout Registry, with outcome: Outcome, in step: inout Step) {
         stop(&registry, in: &step)
-        for id in fullCopy.requests { step.respond(to: id, Node.stopping) }
+        for id in fullCopy.requests { step.respond(to: id, outcome) }
     }
 
     // MARK: Changes of the registry

@@ -129,7 +129,7 @@ struct NodeLog: Sendable {
                 "no peer responds, so this node has loaded a store that may be \(doubt.rawValue)")
         case .startingOver(let refusal):
             logger.warning(
-                "this node starts over, because its records come from a store that is \(refusal.rawValue)"
+                "this node starts over, because the store of its records is \(refusal.rawValue)"
             )
         case .startupProtectionEnded:
             logger.notice("startup protection is over: this node answers reads now")

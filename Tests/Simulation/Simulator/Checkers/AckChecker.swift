@@ -53,7 +53,8 @@ final class AckChecker: Checker {
             // this write.
             let eviction = evicted[Place(host: peer.index, key: write.key)] ?? .min
             if eviction >= write.time { continue }
-            // Behind a thin link, one node of a zone may evict an instance long before another does.
+            // Behind a thin link, one node of a zone may evict an instance long before another
+            // does.
             if eviction > .min, world.options.faults.contains(.thinLinks) { continue }
             // A newer version on the peer has replaced this one.
             let held = world.instance(write.key, on: peer)

@@ -3,8 +3,8 @@ import DiscoveryCore
 /// Checks that a node protects its instances as soon as too many of them have missed renewals, and
 /// stops once they renew again, both overall and in each zone.
 ///
-/// An instance counts in the zone of the node that has taken its registration, or in its own zone if
-/// that node is near. No instance is evicted while its zone is protected.
+/// An instance counts in the zone of the node that has taken its registration, or in its own zone
+/// if that node is near. No instance is evicted while its zone is protected.
 ///
 /// Both are counted from what clients did, not from the node's own counts. If it is not certain
 /// that the node has heard of a renewal, the node may do either.

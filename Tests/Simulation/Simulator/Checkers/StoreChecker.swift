@@ -2,13 +2,13 @@ import DiscoveryCore
 import DiscoveryGoNodes
 
 /// Checks that a store ends up with all that its node holds, and what becomes of the stores of
-/// `Past`: the ghost reaches no node with history and is gone in the end, and a cluster that returns
-/// from its disks loses no store.
+/// `Past`: the ghost reaches no node with history and is gone in the end, and a cluster that
+/// returns from its disks loses no store.
 final class StoreChecker: Checker {
     let name = "stores"
 
-    /// Whether the first host may have lost its store, or most hosts have none. These may then begin
-    /// a history of their own.
+    /// Whether the first host may have lost its store, or most hosts have none. These may then
+    /// begin a history of their own.
     private var isPastLost = false
 
     func see(_ observation: Observation, _ world: World) -> String? {

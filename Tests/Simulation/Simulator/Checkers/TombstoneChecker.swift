@@ -29,7 +29,7 @@ final class TombstoneChecker: Checker {
             deliveries[[host.index, zone], default: [:]][record.key] = count + 1
             if count >= starts[zone, default: 0] + Self.repeatsMax {
                 return
-                    "\(host.name) sends \(Host.zoneName(zone)) a tombstone for the \(count + 1). time"
+                    "\(host.name) sends \(Host.zoneName(zone)) a tombstone \(count + 1) times"
             }
         }
         return nil
