@@ -79,8 +79,11 @@ extension Node {
         if restoration.hasHistory || restoration.knowledge == .empty { return }
         let (told, missing) = cluster.lineages
         if told > 0, missing == 0 { confirmOwnStore() }
+        // A node without seeds is its own majority, once it has something to lose.
+        let isEmpty = leases.permanents.isEmpty
         guard restoration.knowledge == .founding, !restoration.isStoreLost,
-            told >= max(1, missing) || wall - restoration.began > Transaction.absenceMin
+            told >= max(isEmpty ? 1 : 0, missing)
+                || wall - restoration.began > Transaction.absenceMin
         else { return }
         restoration.knowledge = .joined
     }

@@ -22,9 +22,12 @@ enum Past {
         Names.instance(app: 94, zone: Host.zoneName(0), provider: host.index)
     }
 
-    static func diskAfterOutage(of host: Host, seed: UInt64) -> Disk {
+    static func diskAfterOutage(of host: Host, _ options: Options) -> Disk {
         var disk = Disk()
-        if host.index == 0, seed.isMultiple(of: 3) { return disk }
+        let seed = options.seed
+        // A node without seeds has history with its first permanent instance.
+        let mayFound = options.faults.isSuperset(of: [.fewSeeds, .checks])
+        if host.index == 0, seed.isMultiple(of: 3), !mayFound { return disk }
         let now = host.clock.moment(at: .zero).wall
         let isRenamed = seed.isMultiple(of: 2)
         var last = Transaction(time: isRenamed ? now : now - 35 * TimeSpan.day)

@@ -219,7 +219,7 @@ package final class World {
                 if Past.holdsGhost(host, among: hosts.count), !isLate { start = 8 * start }
             }
             if options.faults.contains(.longOutage) {
-                host.disk = Past.diskAfterOutage(of: host, seed: options.seed)
+                host.disk = Past.diskAfterOutage(of: host, options)
             }
             queue.push(.fault(.start(host.index)), at: start)
         }
