@@ -2,7 +2,7 @@ import DiscoveryCore
 import DiscoveryGoNodes
 
 /// Checks that a drain or a traffic rule overtakes the registrations that wait for another zone,
-/// and that the app's own registrations follow a drain ahead of all others.
+/// and that a node's first drain of an app is followed by the registrations that it has taken.
 final class OvertakingChecker: Checker {
     let name = "overtaking"
 
@@ -13,26 +13,32 @@ final class OvertakingChecker: Checker {
 
     /// What a process has yet to send to one zone.
     private struct Backlog {
-        /// The registrations of its clients, and whether each has to follow a drain.
-        var registrations: [InstanceKey: Bool] = [:]
+        /// The registrations of its clients.
+        var registrations: Set<InstanceKey> = []
+        /// The registrations that have to follow a drain.
+        var followers: [SourceWrite] = []
         /// The rules that it has taken, and whether mere registrations have been sent since.
         var rules: [InstanceKey: Bool] = [:]
     }
 
     /// By host and zone.
     private var backlogs: [Int: [String: Backlog]] = [:]
+    /// By host: the registrations of its present process.
+    private var taken: [Int: [SourceWrite]] = [:]
     /// The apps that have had an operator action, each with the host that has taken it.
     private var actedOn: Set<[AppKey: Int]> = []
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
-        case .started(let host): backlogs[host.index] = [:]
+        case .started(let host): (backlogs[host.index], taken[host.index]) = ([:], [])
         case .wrote(let write):
             if write.kind == .set { actedOn.insert([write.key.app: write.host]) }
-            for zone in otherZones(of: world.hosts[write.host], among: write.healthy) {
-                backlogs[write.host]?[zone, default: Backlog()].registrations[write.key] =
-                    write.kind == .register ? false : nil
+            if write.kind == .register { taken[write.host]?.append(write) }
+            for zone in otherZones(of: world.hosts[write.host], among: write.healthy)
+            where write.kind == .register {
+                backlogs[write.host]?[zone, default: Backlog()].registrations.insert(write.key)
             }
+        case .mustHaveConverged: return unsentFollower(world)
         case .noted(let host, .ruleChanged(let subject, let rule)):
             note(rule, about: subject, at: host, world)
         case .sent(let host, let call):
@@ -53,23 +59,36 @@ final class OvertakingChecker: Checker {
         _ rule: OperatorRule, about subject: OperatorRule.Subject, at host: Host, _ world: World
     ) {
         guard world.actingHost === host else { return }
-        actedOn.insert([subject.key.app: host.index])
+        let isFirst = actedOn.insert([subject.key.app: host.index]).inserted
         let peers = host.own?.node.peerReports(at: host.clock.moment(at: world.now)) ?? []
         for zone in otherZones(of: host, among: peers) {
             var backlog = backlogs[host.index]?[zone] ?? Backlog()
             backlog.rules[subject.key] = false
-            // A traffic rule may keep an instance out before its review has shown that, and the
-            // registration of a failing instance is as urgent as a drain.
-            if case .drain(let drained) = subject, !rule.isEnd,
-                world.options.faults.isDisjoint(with: [.traffic, .checks, .kills])
+            // A traffic rule may keep an instance out before its review has shown that.
+            if isFirst, subject.kind == .drain, !rule.isEnd,
+                !world.options.faults.contains(.traffic)
             {
-                for key in backlog.registrations.keys
-                where key.app == drained.app && world.instance(key, on: host)?.status == .up {
-                    backlog.registrations[key] = true
+                backlog.followers += (taken[host.index] ?? []).filter {
+                    $0.key.app == subject.key.app && isInTraffic($0, world)
                 }
             }
             backlogs[host.index]?[zone] = backlog
         }
+    }
+
+    private func isInTraffic(_ write: SourceWrite, _ world: World) -> Bool {
+        let held = world.instance(write.key, on: world.hosts[write.host])
+        return held?.version == write.version && held?.status == .up
+    }
+
+    private func unsentFollower(_ world: World) -> String? {
+        for host in world.hosts {
+            let owed = (backlogs[host.index] ?? [:]).values.flatMap(\.followers)
+            if owed.contains(where: { isInTraffic($0, world) }) {
+                return "\(host.name) has not sent an app's registrations behind its drain"
+            }
+        }
+        return nil
     }
 
     private func judge(_ records: [Record], from host: Host, to zone: String, _ world: World)
@@ -77,28 +96,17 @@ final class OvertakingChecker: Checker {
     {
         guard var backlog = backlogs[host.index]?[zone], !records.isEmpty else { return nil }
         defer { backlogs[host.index]?[zone] = backlog }
-        let followers = backlog.registrations.filter { key, follows in
-            follows && world.instance(key, on: host) != nil
-        }
-        let isOrdinary = records.allSatisfy { record in
-            backlog.registrations[record.key] == false && record.state?.amendment == nil
-        }
+        let isOrdinary = records.allSatisfy { backlog.registrations.contains($0.key) }
         for record in records {
-            backlog.registrations[record.key] = nil
+            backlog.registrations.remove(record.key)
+            backlog.followers.removeAll { $0.key == record.key }
             if backlog.rules.removeValue(forKey: record.key) == true,
                 record.origin.elementsEqual(host.address.utf8)
             {
                 return "\(host.name) has let a rule wait behind registrations for \(zone)"
             }
         }
-        guard isOrdinary else { return nil }
-        backlog.rules = backlog.rules.mapValues { _ in true }
-        // An update that takes an instance out is followed by its app's registrations too.
-        if followers.isEmpty
-            || records.contains(where: { actedOn.contains([$0.key.app: host.index]) })
-        {
-            return nil
-        }
-        return "\(host.name) sends \(zone) other registrations before those of a drained app"
+        if isOrdinary { backlog.rules = backlog.rules.mapValues { _ in true } }
+        return nil
     }
 }
