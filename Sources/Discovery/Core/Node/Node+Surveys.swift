@@ -1,7 +1,7 @@
 /// A question to all peers, until each has responded or its call has failed. The results of these
 /// calls say nothing about a peer's state.
 struct Survey {
-    /// Who asks, and what the peers have said so far.
+    /// The client that asks, and what the peers have said so far.
     enum Subject {
         case why(EventSurvey)
         case consumers(RequestID, ConsumerReport)

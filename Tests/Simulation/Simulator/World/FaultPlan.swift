@@ -219,7 +219,7 @@ struct FaultPlan {
         }
     }
 
-    /// `.max`: the healing does it.
+    /// `.max`: the fault lasts until all faults end.
     private mutating func add(_ time: TimeSpan, _ fault: Fault) {
         if time < .max { faults.append((time, fault)) }
     }
