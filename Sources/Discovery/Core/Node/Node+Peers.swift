@@ -117,6 +117,9 @@ extension Node {
         beginHistoryIfFirst(at: step.wall)
         if hasHealthWork { legacy.note(cluster.gaps) }
         if cluster.gaps(of: peer).contains(.exchange) { beginMarkingDrains(in: &step) }
+        if case .answered(.changes(let response)) = reply.outcome, response.lacksRemovals {
+            cluster.sendTombstones(to: peer, removals)
+        }
         switch cluster.conclude(call, to: peer, reply.outcome, registry, in: &step) {
         case .changes(let reply, let sent): take(reply, to: sent, from: peer, in: &step)
         case .testimonies(let testimonies):
@@ -138,7 +141,6 @@ extension Node {
     private mutating func take(
         _ reply: ChangesReply, to sent: Changes, from peer: PeerIndex, in step: inout Step
     ) {
-        if reply.lacksRemovals { cluster.sendTombstones(to: peer, removals) }
         for heard in reply.heard.prefix(sent.renewals.count)
         where Int(heard.renewal) < sent.renewals.count {
             let renewal = sent.renewals[Int(heard.renewal)]
