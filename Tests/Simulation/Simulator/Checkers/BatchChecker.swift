@@ -49,7 +49,10 @@ final class BatchChecker: Checker {
                 break
             default: flow.hasFailed = false
             }
-            if case .noAnswer(_) = reply.outcome { flow.lastFailure = world.now }
+            // Operator actions go first after each failure, and no heartbeat would have arrived.
+            if case .noAnswer(_) = reply.outcome {
+                (flow.lastFailure, flow.starving) = (world.now, 0)
+            }
             flows[host.index]?[call.address] = flow
         case .sent(let host, let call):
             guard case .exchange(.changes(let changes)) = call.request,

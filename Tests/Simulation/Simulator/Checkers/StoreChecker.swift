@@ -10,6 +10,7 @@ final class StoreChecker: Checker {
     /// Whether the first host may have lost its store, or most hosts have none. These may then
     /// begin a history of their own.
     private var isPastLost = false
+    private var hasForgottenName = false
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
@@ -19,6 +20,13 @@ final class StoreChecker: Checker {
             }
             let emptyCount = world.hosts.count { $0.incarnation <= 1 && $0.disk.stored == nil }
             isPastLost = isPastLost || 2 * emptyCount > world.hosts.count
+            // A node knows the cluster's former name only until its next start.
+            hasForgottenName =
+                hasForgottenName
+                || host.incarnation > 1 && host.disk.stored?.label?.cluster == Past.clusterName
+        case .noted(_, .startingOver(.foreign))
+        where hasForgottenName && world.options.faults.contains(.longOutage):
+            isPastLost = true
         case .noted(let host, .added(let instance)) where instance.key == Past.ghost:
             if host.index == 0, !isPastLost { return "\(host.name) merges an old or foreign store" }
         case .noted(let host, .startingOver) where world.options.faults.contains(.longOutage):

@@ -177,9 +177,14 @@ final class Facts: Checker {
         }
         let old = hearings[host.index][index].flatMap { world.now - $0.last < gap ? $0 : nil }
         hearings[host.index][index] = Hearing(since: old?.since ?? world.now, last: request.arrived)
-        if world.phase != .faults, firstHeardAfterHealing[index] == nil {
-            firstHeardAfterHealing[index] = world.now
+        guard world.phase != .faults, firstHeardAfterHealing[index] == nil else { return }
+        // A node passes no heartbeat to a peer that it has not met yet. If that peer has just asked
+        // for the instance, it may evict it, and the next heartbeat brings it back.
+        let lacksPeer = world.hosts.contains { peer in
+            peer.index != host.index && peer.zone == host.zone
+                && world.report(of: peer.address, at: host)?.isReachable == false
         }
+        if !lacksPeer { firstHeardAfterHealing[index] = world.now }
     }
 
     private func examineProviders(_ world: World) {
