@@ -117,7 +117,9 @@ extension RecentReads {
 
     @inline(never)
     private static func isOfConsumer(_ request: borrowing Request) -> Bool {
-        let isCommand = request.withHeader("User-Agent") { $0?.holds(CommandAgent.name) == true }
+        let isCommand = request.withHeader("User-Agent") { agent in
+            agent?.extracting(last: CommandAgent.name.utf8.count).holds(CommandAgent.name) == true
+        }
         return !isCommand && request.withHeader("Discovery-Node") { $0 == nil }
     }
 }
