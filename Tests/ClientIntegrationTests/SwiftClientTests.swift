@@ -41,6 +41,29 @@ extension ClientIntegrationTests {
             Registration(appID: Self.appID, addresses: ["http://127.0.0.1:\(port)"])
         }
 
+        @Test func `a program starts and stops behind forward while the node is frozen`()
+            async throws
+        {
+            let node = try NodeProcess()
+            let forwarder = try ForwarderProcess(to: ["127.0.0.1:\(node.port)"])
+            let agent = ["127.0.0.1:\(forwarder.port)"]
+            #expect(try node.register("other").code == 0)
+            let old = try makeClient(agent, host: "old")
+            let new = try makeClient(agent, host: "new") { $0.registrations = [registration()] }
+            try await running([old]) {
+                #expect(try await eventuallyAsync { await hosts(old) == ["other"] })
+                try await old.register(registration())
+                try node.pause()
+            }
+            try await running([new]) {
+                #expect(try await eventuallyAsync { await hosts(new).contains("other") })
+                node.child.send(SIGCONT)
+                let isSettled = try eventually { try node.hostnames() == ["new", "other"] }
+                #expect(isSettled)
+            }
+            withExtendedLifetime(forwarder) {}
+        }
+
         @Test func `a picker follows a schedule and an evacuation`() async throws {
             let node = try NodeProcess()
             for (zone, port) in [("sh001", 1), ("sh002", 2)] {

@@ -1,3 +1,4 @@
+import DiscoveryCore
 import DiscoveryHTTP
 import DiscoveryWire
 import Testing
@@ -7,8 +8,7 @@ import Testing
 struct DeadlineTests {
     @Test(arguments: Route.allCases)
     func `forward gives each route its time`(route: Route) {
-        let kind = ForwardedKind(.get, path: route.path, query: [], envoyTimeout: "")
-        #expect(kind.timeout == route.seconds * 1_000)
+        #expect(AgentRequest(.get, route.path).timeout == route.seconds * TimeSpan.second)
     }
 
     @Test func `a frozen node leaves time for the others`() throws {

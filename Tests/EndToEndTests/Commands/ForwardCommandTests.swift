@@ -37,7 +37,7 @@ extension SideBySideTests {
             let node = try GoNodePeer(headers: ["Content-Encoding: gzip"])
             let forwarder = try ForwarderProcess(to: [node.address])
             let client = try HTTPClient(port: forwarder.port)
-            #expect(try client.exchange(HTTPRequest.get("/discovery/nodes")).code == -503)
+            #expect(try client.exchange(HTTPRequest.get("/discovery/status")).code == -503)
             #expect(node.requests.first?.head.contains("Accept-Encoding: gzip") == true)
         }
 
@@ -60,7 +60,7 @@ extension SideBySideTests {
             let codes = try (0..<2).map { _ in
                 try client.exchange(HTTPRequest.get("/discovery/nodes")).code
             }
-            #expect(codes == [code, isLeft ? 0 : code])
+            #expect(codes == [code == -503 ? 0 : code, isLeft ? 0 : code])
         }
 
         @Test func `Prometheus sees from the status that no node responds`() throws {

@@ -72,23 +72,16 @@ extension SideBySideTests {
         }
 
         @Test(arguments: [
-            (HTTPRequest.get("/v1/catalog/services"), 3.0),
-            (HTTPRequest.get("/v1/catalog/services?index=1&wait=100ms"), 1.5),
-            (HTTPRequest.post("/v3/discovery:endpoints", #"{"resource_names":["a"]}"#), 1.8),
+            HTTPRequest.get("/v1/catalog/services"),
+            HTTPRequest.get("/v1/catalog/services?index=2&wait=100ms"),
+            HTTPRequest.post("/v3/discovery:endpoints", #"{"resource_names":["a"]}"#),
         ])
-        func `a node that hangs is left when a client gives up`(request: String, patience: Double)
-            throws
-        {
-            let (silent, node) = (try GoNodePeer(), try NodeProcess(NodeProcess.foreignProtocols))
-            silent.stopAnswering()
-            let forwarder = try ForwarderProcess(to: [silent.address, node.clientAddress])
-            let client = try HTTPClient(port: forwarder.port)
-            try client.send(request)
-            #expect(client.isSilent(for: patience))
-            client.endSending()
-            _ = try client.remainder()
-            #expect(try send("GET", "/v1/status/leader", through: forwarder).status == 200)
-            withExtendedLifetime((silent, node)) {}
+        func `a request that hangs at one node goes to the next`(request: String) throws {
+            let (frozen, node) = (try GoNodePeer(), try NodeProcess(NodeProcess.foreignProtocols))
+            frozen.stopAnswering()
+            let forwarder = try ForwarderProcess(to: [frozen.address, node.clientAddress])
+            #expect(try HTTPClient(port: forwarder.port).exchange(request).status == 200)
+            withExtendedLifetime((frozen, node)) {}
         }
 
         @Test func `a node that is not ready is passed over, but not one that refuses a mistake`()
@@ -148,7 +141,7 @@ extension SideBySideTests {
             #expect(try reply.status == 200 && guarded.node.hostnames().count == 1)
         }
 
-        @Test(arguments: ["/v1/agent/check/pass/web", "/eureka/apps/WEB/a"])
+        @Test(arguments: ["/v1/agent/check/fail/web", "/eureka/apps/WEB/a/status?value=DOWN"])
         func `without a node a write fails by its status`(target: String) throws {
             let node = try NodeProcess()
             let forwarder = try ForwarderProcess(to: [node.clientAddress])

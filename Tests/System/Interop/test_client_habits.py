@@ -160,13 +160,10 @@ def test_forward_keeps_registrations_in_their_order(programs, tmp_path, settings
     eventually(lambda: send(agent, "GET", "/v1/status/leader").status == 503)
     writes = [(REGISTER, {"Name": "web", "ID": name, "Port": 80}) for name in "abc"] + [
         ("/v1/agent/service/deregister/unknown", None),
-        (REGISTER, {"Port": 80}), ("/v1/agent/service/deregister/a", None),
-        ("/v1/agent/service/deregister/b", None),
+        ("/v1/agent/check/deregister/unknown", None), ("/v1/agent/service/deregister/a", None),
         (REGISTER, {"Name": "web", "ID": "b", "Port": 81})]
     assert {send(agent, "PUT", *write).status for write in writes} == {200}
-    assert send(agent, "PUT", REGISTER, "{").status == 503
-    statuses = [send(agent, "PUT", "/v1/agent/check/deregister/x").status for _ in range(1_024)]
-    assert statuses.count(200) == 1_024 - len(writes) and statuses[-1] == 503
+    assert {send(agent, "PUT", REGISTER, body).status for body in ("{", {"Port": 80})} == {503}
     (tmp_path / "node.toml").write_text(settings + BOTH)
     programs.start(
         DISCOVERY, "serve", "--config", tmp_path / "node.toml", "--listen", node, "--admin", "",

@@ -9,8 +9,10 @@ enum Termination {
     private static let working = Mutex(())
 
     /// Call this before any other thread starts. With `onHangUp`, SIGHUP calls that instead, unless
-    /// it means that the program's terminal is gone.
-    static func begin(onHangUp: (@Sendable () -> Void)? = nil) {
+    /// it means that the program's terminal is gone. `beforeEnd` is the program's last work.
+    static func begin(
+        onHangUp: (@Sendable () -> Void)? = nil, beforeEnd: @escaping @Sendable () -> Void = {}
+    ) {
         var signals = Signals.set([SIGTERM, SIGINT, SIGHUP].filter { !Signals.isIgnored($0) })
         unsafe pthread_sigmask(SIG_BLOCK, &signals, nil)
         let (waited, terminal) = (signals, InputTerminal())
@@ -18,8 +20,10 @@ enum Termination {
             var (signals, number) = (waited, Int32(0))
             let reloads = DispatchQueue(label: "discovery.reload")
             while unsafe sigwait(&signals, &number) == 0 {
-                guard number == SIGHUP, let onHangUp, !terminal.hasHungUp
-                else { return end(by: number, waited) }
+                guard number == SIGHUP, let onHangUp, !terminal.hasHungUp else {
+                    beforeEnd()
+                    return end(by: number, waited)
+                }
                 reloads.async(execute: onHangUp)
             }
         }

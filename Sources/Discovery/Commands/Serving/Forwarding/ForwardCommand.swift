@@ -1,19 +1,21 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
 internal import DiscoveryShared
+internal import Dispatch
 
-/// `discovery forward`: lets programs that know neither TLS nor tokens use a registry that needs
-/// them.
+/// `discovery forward`: the agent between the programs of a machine and the nodes.
 struct ForwardCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "forward",
-        abstract: "Pass requests on to a registry, over TLS and with a token.",
+        abstract: "Pass requests on to the nodes, and stand in while all are down.",
         discussion: """
-            Use this command for programs whose library supports neither TLS nor tokens, like the \
-            Go SDK and kratos. Run the command on the program's machine, and give the program the \
-            address of --listen as its only node. The command passes every request on to the nodes \
-            of --server, with the token of the environment variable DISCOVERY_TOKEN. With --listen \
-            127.0.0.1:8500 it takes the place of a Consul agent.
+            Run this command on a program's machine, and give the program the address of --listen \
+            as its only node. The command passes every request on to the nodes of --server, over \
+            TLS if they have it, and with the token of the environment variable DISCOVERY_TOKEN. \
+            With --listen 127.0.0.1:8500 it takes the place of a Consul agent.
+
+            While no node responds, programs still start and stop. They get the last lists that \
+            their machine has read, and their writes take effect when a node returns.
 
             For TLS, all commands read three environment variables, each the path of a PEM file. \
             DISCOVERY_CA is the CA that signs the nodes' certificates, and is needed only if the \
@@ -35,6 +37,12 @@ struct ForwardCommand: ClientCommand {
     @Option(help: ArgumentHelp("Address to serve on.", valueName: "host:port"))
     var listen = "127.0.0.1:7171"
 
+    @Option(
+        help: ArgumentHelp(
+            "Folder in which the last lists and the undelivered writes survive a restart.",
+            valueName: "folder"))
+    var state: String?
+
     func carryOut() throws(CommandFailure) {
         guard let place = Endpoint(listen) else {
             throw .broken("--listen is \"\(listen)\"; it must be an address like 127.0.0.1:7171")
@@ -47,14 +55,18 @@ struct ForwardCommand: ClientCommand {
         // Each request that is held takes two files: one to the client, one to the node.
         var limits = HTTPLimits()
         limits.connectionsMax = max(16, (Machine.raiseOpenFilesLimit() - 64) / 2)
-        Termination.begin(onHangUp: Credentials.takeHangUp)
+        let handles = LoopGroup.makeHandles(count: 1)
+        let folder = state.flatMap { Self.folder(at: $0, for: addresses) }
+        Termination.begin(
+            onHangUp: Credentials.takeHangUp, beforeEnd: { Self.halt(handles[0], folder) })
         do throws(LoopError) {
             let group = try LoopGroup.start(
-                LoopGroup.makeHandles(count: 1),
+                handles,
                 LoopConfiguration(
                     listeners: [ListenerConfiguration(host: place.host, port: place.port)],
                     limits: limits)
-            ) { loop in Forwarder(loop, to: upstream, isOnLoopback: place.isLoopback) }
+            ) { Forwarder($0, to: upstream, isOnLoopback: place.isLoopback, folder: folder) }
+            handles[0].perform(with: Forwarder.self) { $0.tick() }
             let own = Endpoint(host: place.host, port: group.ports[0])
             StandardStream.error.write(line: "forwarding \(own); Ctrl-C ends it")
             // The signal ends the process.
@@ -62,5 +74,28 @@ struct ForwardCommand: ClientCommand {
         } catch {
             throw .broken("\(error)")
         }
+    }
+
+    /// Without `forward`, no program of the machine reaches the registry. So it starts anyway.
+    private static func folder(at path: String, for nodes: [Endpoint]) -> StateFolder? {
+        do {
+            return try StateFolder(path, servers: nodes.map { "\($0)" })
+        } catch {
+            CommandOutput.note(
+                "warning: --state \(path): \(error); lists and writes are kept only in memory")
+            return nil
+        }
+    }
+
+    /// Leaves the loop blocked, so that it acknowledges no write behind its last words.
+    private static func halt(_ loop: LoopHandle, _ folder: StateFolder?) {
+        let (halted, never) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+        loop.perform(with: Forwarder.self) { forwarder in
+            forwarder.prepareToEnd()
+            folder?.waitUntilSaved()
+            halted.signal()
+            never.wait()
+        }
+        _ = halted.wait(timeout: .now() + .seconds(5))
     }
 }

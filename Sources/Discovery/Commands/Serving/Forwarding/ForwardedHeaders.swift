@@ -14,23 +14,29 @@ enum ForwardedHeaders {
         "discovery-settings", "x-forwarded-for", "x-real-ip", "forwarded",
     ]
 
+    private static let ofAnyRequest = hopByHop.union(posing).union([
+        "host", "expect", "accept-encoding",
+    ])
+    private static let ofRequestWithToken = ofAnyRequest.union([
+        "discovery-token", "x-consul-token",
+    ])
+    /// The body is passed on decoded, and the loop writes its type and the date.
+    private static let ofAnyReply = hopByHop.union(posing).union([
+        "content-type", "content-encoding", "vary", "date",
+    ])
+
     /// `hasToken`: the forwarder sends its own token in the place of the client's.
     static func ofRequest(_ headers: Headers, hasToken: Bool) -> Headers {
-        let own =
-            ["host", "expect", "accept-encoding"]
-            + (hasToken ? ["discovery-token", "x-consul-token"] : [])
-        return passed(headers, except: own)
+        passed(headers, except: hasToken ? ofRequestWithToken : ofAnyRequest)
     }
 
-    /// The body is passed on decoded, and the loop writes its type and the date.
-    static func ofReply(_ headers: Headers) -> Headers {
-        passed(headers, except: ["content-type", "content-encoding", "vary", "date"])
-    }
+    static func ofReply(_ headers: Headers) -> Headers { passed(headers, except: ofAnyReply) }
 
-    private static func passed(_ headers: Headers, except own: [String]) -> Headers {
-        let options = headers.filter { $0.name.lowercased() == "connection" }
-            .flatMap { $0.value.lowercased().split { $0 == "," || $0 == " " }.map(String.init) }
-        let dropped = hopByHop.union(posing).union(own).union(options)
-        return headers.filter { !dropped.contains($0.name.lowercased()) }
+    private static func passed(_ headers: Headers, except dropped: Set<String>) -> Headers {
+        let names = headers.map { $0.name.lowercased() }
+        let options = zip(names, headers).filter { $0.0 == "connection" }
+            .flatMap { $0.1.value.lowercased().split { $0 == "," || $0 == " " }.map(String.init) }
+        return zip(names, headers).filter { !dropped.contains($0.0) && !options.contains($0.0) }
+            .map(\.1)
     }
 }

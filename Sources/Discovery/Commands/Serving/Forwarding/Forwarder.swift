@@ -9,53 +9,35 @@ struct Upstream: Sendable {
     let credentials: Credentials
 }
 
-/// Passes the requests of one loop on to the nodes of a registry, and their replies back.
-///
-/// Clients look for the nodes in `infra.discovery`, and would go to them directly, without TLS and
-/// without the token. So every node there gets the address at which the client has reached this
-/// program.
+/// Connects the `Agent` to the clients, the nodes, the clock and the state folder.
 final class Forwarder: LoopDelegate {
-    private struct Forwarded {
-        let ticket: Ticket
-        let call: OutgoingCall
-        var pending: PendingCall?
-        let kind: ForwardedKind
-        /// See `KeptWrites`.
-        let mayBeKept: Bool
-        /// When the present node was asked.
-        var began = Clocks.monotonic
-        /// How the client calls this program.
-        let host: String
-        /// The node that is asked.
-        var node: Endpoint
-        var attempts = 0
-    }
-
     private unowned let loop: EventLoop
     private let upstream: Upstream
     /// Whether only this machine reaches the listener. Then no client needs a name for it.
     private let isOnLoopback: Bool
-    private var failover: Failover<Endpoint>
-    /// The requests under way.
-    private var forwarded: [Ticket: Forwarded] = [:]
-    /// Its first write is under way, or waits for the next attempt.
-    private var kept = KeptWrites()
+    private let folder: StateFolder?
+    private var agent: Agent
+    private var tickets: [Int: Ticket] = [:]
+    private var ids: [Ticket: Int] = [:]
+    private var calls: [Int: PendingCall] = [:]
+    private var nextSave = Instant.longAgo
 
-    private static let retryNanoseconds: UInt64 = 500_000_000
-    private static let accepted = ReplyHead(status: 200, reason: "OK", contentType: "")
+    private static let tickNanoseconds: UInt64 = 100_000_000
+    private static let saveInterval = 5 * TimeSpan.second
     private static let replyBytesMax = 1 << 28
-    private static let envoyTimeout: StaticString = "x-envoy-expected-rq-timeout-ms"
 
     private static let wrongMethod = ReplyHead(
         status: 405, reason: "Method Not Allowed", contentType: "text/plain",
         headers: [(name: "Allow", value: "GET, HEAD, POST, PUT, DELETE")])
 
-    init(_ loop: EventLoop, to upstream: Upstream, isOnLoopback: Bool) {
-        self.isOnLoopback = isOnLoopback
-        self.loop = loop
-        self.upstream = upstream
-        failover = Failover(upstream.nodes)
+    init(_ loop: EventLoop, to upstream: Upstream, isOnLoopback: Bool, folder: StateFolder?) {
+        (self.loop, self.upstream) = (loop, upstream)
+        (self.isOnLoopback, self.folder) = (isOnLoopback, folder)
+        agent = Agent(nodes: upstream.nodes.map { "\($0)" })
+        folder?.load(into: &agent, at: Clocks.now)
     }
+
+    // MARK: Inputs
 
     func received(_ request: borrowing Request) {
         if isOnLoopback, WebPages.hasForeignHost(request) {
@@ -65,222 +47,128 @@ final class Forwarder: LoopDelegate {
             let body = SharedBody(Array("Method Not Allowed".utf8))
             return loop.reply(request.ticket, Self.wrongMethod, body)
         }
-        let path = request.withTarget { path, _ in
-            String(decoding: PathText.cleaned(path), as: UTF8.self)
-        }
+        let (forwarded, ticket) = (forwarded(request), request.ticket)
+        if forwarded.isWrite { request.markAsWrite() }
+        var step = newStep()
+        let id = agent.receive(forwarded, in: &step)
+        (tickets[id], ids[ticket]) = (ticket, id)
+        carryOut(step)
+    }
+
+    private func forwarded(_ request: borrowing Request) -> AgentRequest {
         var (target, query) = request.withTarget { path, query in
             (Self.text(path), Self.text(query).split(separator: "&"))
         }
-        let token = upstream.credentials.present.token
+        let hasToken = !upstream.credentials.present.token.isEmpty
         // In Consul's API a token in the query would win over this program's.
-        if !token.isEmpty, path.hasPrefix("/v1/") {
+        if hasToken,
+            request.withTarget({ path, _ in PathText.cleaned(path) }).starts(with: "/v1/".utf8)
+        {
             query.removeAll { $0.hasPrefix("token=") }
         }
         if !query.isEmpty { target += "?" + query.joined(separator: "&") }
-        let kind = ForwardedKind(
-            request.method, path: path, query: query,
-            envoyTimeout: request.withHeader(Self.envoyTimeout) { Self.text($0) })
-        var call = OutgoingCall(
+        var forwarded = AgentRequest(
             // The loop leaves out the body of a response to HEAD.
-            request.method == .head ? .get : request.method, target, at: presentAddress,
-            timeoutMilliseconds: kind.timeout, replyBytesMax: Self.replyBytesMax)
-        call.body = request.withBody { $0.copied }
-        call.headers = ForwardedHeaders.ofRequest(
-            request.allHeaders, hasToken: !token.isEmpty)
+            request.method == .head ? .get : request.method, target,
+            headers: ForwardedHeaders.ofRequest(request.allHeaders, hasToken: hasToken),
+            body: request.withBody { $0.copied })
+        forwarded.host = request.withHeader("Host") { Self.text($0) }
         // A client on loopback is this machine, whose address the node sees anyway.
-        if IPAddress(request.remoteAddress)?.isLoopback == false {
-            call.headers.append((name: "X-Forwarded-For", value: request.remoteAddress))
+        if !isOnLoopback, IPAddress(request.remoteAddress)?.isLoopback == false {
+            forwarded.headers.append((name: "X-Forwarded-For", value: request.remoteAddress))
         }
         // Lists travel compressed, and the client gets them plain. But the node tells Eureka's
         // clients apart by this header, and gives them different deltas.
-        if request.acceptsGzip || path.split(separator: "/").suffix(2) != ["apps", "delta"] {
-            call.headers.append((name: "Accept-Encoding", value: "gzip"))
+        if request.acceptsGzip || forwarded.eurekaPath != ["apps", "delta"] {
+            forwarded.headers.append((name: "Accept-Encoding", value: "gzip"))
         }
-        let forwarded = Forwarded(
-            ticket: request.ticket, call: call, kind: kind,
-            mayBeKept: KeptWrites.covers(request.method, path: path),
-            host: request.withHeader("Host") { Self.text($0) }, node: failover.order[0])
-        // A write must not overtake the writes that are kept.
-        guard forwarded.mayBeKept, kept.first != nil else { return send(forwarded) }
-        refuseOrKeep(forwarded, "earlier writes still wait for a node")
-    }
-
-    private func send(_ request: Forwarded) {
-        var request = request
-        request.node = failover.order[0]
-        request.attempts += 1
-        request.began = Clocks.monotonic
-        request.pending = loop.call(addressed(request.call)) {
-            [self, ticket = request.ticket] outcome in
-            guard let request = forwarded.removeValue(forKey: ticket) else { return }
-            switch outcome {
-            case .success(let reply): answered(request, reply)
-            case .failure(let failure): failed(request, failure)
-            }
-        }
-        forwarded[request.ticket] = request
-    }
-
-    /// The call for the present node, with the present token.
-    private func addressed(_ call: OutgoingCall) -> OutgoingCall {
-        var call = call
-        (call.address, call.target) = (presentAddress, failover.order[0].path + call.target)
-        let token = upstream.credentials.present.token
-        if !token.isEmpty { call.headers.append((name: "Discovery-Token", value: token)) }
-        return call
-    }
-
-    private var presentAddress: CallAddress {
-        CallAddress(failover.order[0], upstream.credentials.present.authorities)
-    }
-
-    private func answered(_ request: Forwarded, _ reply: CallReply) {
-        func header(_ name: StaticString) -> String {
-            reply.header(name).map { Self.text($0.utf8.span) } ?? ""
-        }
-        guard let body = reply.decodedBody(bytesMax: Self.replyBytesMax) else {
-            return failed(request, .malformed(reason: "its gzip is broken or too large"))
-        }
-        let (type, code) = (header("Content-Type"), header("Kratos-Status-Code"))
-        if request.kind.blamesNode(status: reply.status)
-            || !Failover<Endpoint>.isFinal(code: Int(code) ?? 0)
-        {
-            failover.moveOn(from: request.node)
-        }
-        if request.kind.isRepeated(afterStatus: reply.status),
-            request.attempts < upstream.nodes.count
-        {
-            return send(request)
-        }
-        if reply.status == 503, KeptWrites.isRegistration(request.call), keep(request) { return }
-        let status = reply.status > 599 ? 502 : reply.status
-        let head = ReplyHead(
-            status: status, reason: status == 200 ? "OK" : "", contentType: type,
-            headers: ForwardedHeaders.ofReply(reply.allHeaders))
-        loop.reply(
-            request.ticket, head,
-            SharedBody(Self.replacingNodes(in: body, of: request)))
-    }
-
-    /// Another node is asked. The client is refused when all have failed.
-    private func failed(_ request: Forwarded, _ failure: CallFailure) {
-        failover.moveOn(from: request.node)
-        if request.attempts < upstream.nodes.count, failure != .stopped { return send(request) }
-        refuseOrKeep(request, "no node of the registry answers: \(failure)")
-    }
-
-    private func refuseOrKeep(_ request: Forwarded, _ text: String) {
-        if keep(request) { return }
-        let answer = JSONTree.object([
-            JSONTree.Member(name: "code", value: .integer(-503)),
-            JSONTree.Member(name: "message", value: .text(text)),
-        ])
-        let byCode = request.kind.isNative
-        let head = ReplyHead(
-            status: byCode ? 200 : 503, reason: byCode ? "OK" : "Service Unavailable",
-            contentType: "application/json; charset=utf-8")
-        loop.reply(request.ticket, head, SharedBody(Array(answer.json.utf8)))
+        return forwarded
     }
 
     func clientLeft(_ ticket: Ticket) {
-        guard let request = forwarded.removeValue(forKey: ticket) else { return }
-        request.pending?.cancel()
-        let waited = Int((Clocks.monotonic - request.began) / 1_000_000)
-        if waited >= request.kind.patience { failover.moveOn(from: request.node) }
+        guard let id = ids.removeValue(forKey: ticket) else { return }
+        tickets[id] = nil
+        var step = newStep()
+        agent.noteClientLeft(id, in: &step)
+        carryOut(step)
     }
 
-    // MARK: Writes that are kept
-
-    /// Returns whether the client has been told that its write is accepted.
-    private func keep(_ request: Forwarded) -> Bool {
-        let isFirst = kept.first == nil
-        guard request.mayBeKept, kept.append(request.call) else { return false }
-        loop.reply(request.ticket, Self.accepted, SharedBody([]))
-        if isFirst {
-            StandardStream.error.write(
-                line: "no node takes Consul's registrations; they are kept until one does")
-            deliverKeptLater()
-        }
-        return true
-    }
-
-    private func deliverKeptLater(refusals: Int = 0) {
-        loop.at(loop.monotonicNanoseconds + Self.retryNanoseconds) { [weak self] in
-            self?.deliverKept(refusals: refusals)
-        }
-    }
-
-    /// `refusals`: how many nodes have just refused the first write with 503.
-    private func deliverKept(refusals: Int = 0) {
-        guard let call = kept.first else {
-            return StandardStream.error.write(line: "all kept registrations are delivered")
-        }
-        let node = failover.order[0]
-        _ = loop.call(addressed(call)) { [self] outcome in
-            guard case .success(let reply) = outcome, ![429, 502, 504].contains(reply.status),
-                reply.status != 503 || !KeptWrites.isRegistration(call)
-            else {
-                failover.moveOn(from: node)
-                return deliverKeptLater(refusals: refusals)
+    private func take(_ outcome: CallOutcome, of id: Int) {
+        calls[id] = nil
+        var step = newStep()
+        switch outcome {
+        case .failure(let failure): agent.noteFailure(failure.description, of: id, in: &step)
+        case .success(let reply):
+            guard let body = reply.decodedBody(bytesMax: Self.replyBytesMax) else {
+                return take(.failure(.malformed(reason: "its gzip is broken or too large")), of: id)
             }
-            if reply.status == 503, refusals + 1 < upstream.nodes.count {
-                failover.moveOn(from: node)
-                return deliverKept(refusals: refusals + 1)
+            let response = AgentResponse(
+                status: reply.status > 599 ? 502 : reply.status,
+                contentType: reply.header("Content-Type").map { Self.text($0.utf8.span) } ?? "",
+                headers: ForwardedHeaders.ofReply(reply.allHeaders), body: body)
+            agent.receive(response, to: id, in: &step)
+        }
+        carryOut(step)
+    }
+
+    /// Goes on by itself after the first call.
+    func tick() {
+        var step = newStep()
+        agent.tick(in: &step)
+        carryOut(step)
+        if step.now >= nextSave, folder?.isSaving != true {
+            nextSave = step.now + Self.saveInterval
+            saveLists()
+        }
+        loop.at(Clocks.monotonic + Self.tickNanoseconds) { [weak self] in self?.tick() }
+    }
+
+    func prepareToEnd() {
+        for due in agent.writes.all where folder == nil || !due.isKept {
+            CommandOutput.note("\(due.title) is dropped, because this program stops")
+        }
+        saveLists()
+    }
+
+    // MARK: Actions
+
+    private func newStep() -> AgentStep {
+        let now = Instant(Int64(clamping: loop.monotonicNanoseconds))
+        return AgentStep(now: now) { [folder] in folder?.save($0) }
+    }
+
+    private func saveLists() {
+        let changes = exchange(&agent.lists.changes, with: [:])
+        folder?.save(changes.map { ($0, agent.lists[$0], $1) }, at: Clocks.now)
+    }
+
+    private func carryOut(_ step: AgentStep) {
+        for action in step.actions {
+            switch action {
+            case .call(let id, let request, let node): call(id, request, at: upstream.nodes[node])
+            case .cancel(let id): calls.removeValue(forKey: id)?.cancel()
+            case .respond(let id, let response):
+                guard let ticket = tickets.removeValue(forKey: id) else { continue }
+                ids[ticket] = nil
+                let head = ReplyHead(
+                    status: response.status, reason: response.status == 200 ? "OK" : "",
+                    contentType: response.contentType, headers: response.headers)
+                loop.reply(ticket, head, SharedBody(response.body))
+            case .erase(let id): folder?.erase(write: id)
+            case .log(let line): CommandOutput.note(line)
             }
-            if reply.status != 200 {
-                let body = reply.decodedBody(bytesMax: Self.replyBytesMax)?.prefix(400) ?? []
-                let cause = String(decoding: body, as: UTF8.self)
-                let line = "a kept write is refused with \(reply.status): \(cause)"
-                CommandOutput.note(line)
-            }
-            kept.removeFirst()
-            deliverKept()
         }
     }
 
-    // MARK: The nodes in answers
-
-    private static let nodesApp = "infra.discovery"
-
-    private static func replacingNodes(in body: [UInt8], of request: Forwarded) -> [UInt8] {
-        switch request.kind {
-        case .native(.nodes): break
-        // No client looks for nodes there. Reading the whole registry would keep all others
-        // waiting.
-        case .native(.fetchAll), .foreignRead, .foreignWrite: return body
-        case .native: if !body.span.contains(nodesApp) { return body }
-        }
-        do throws(Rejection) {
-            let tree = try JSONTree.read(body.span, "the answer")
-            let isList = request.kind == .native(.nodes)
-            return Array(replace(in: tree, by: request.host, isList: isList).json.utf8)
-        } catch {
-            return body
-        }
-    }
-
-    /// `isList`: the answer is the one to `/discovery/nodes`.
-    private static func replace(in tree: JSONTree, by host: String, isList: Bool) -> JSONTree {
-        switch tree {
-        case .list(let items):
-            return .list(items.map { replace(in: $0, by: host, isList: isList) })
-        case .object(let members):
-            let isNode = tree["appid"].text == nodesApp
-            return .object(
-                members.map { member in
-                    let value: JSONTree =
-                        switch member.name {
-                        case "addr" where isList: .text(host)
-                        // A node gives no addresses to Go clients that have a token. So they keep
-                        // the address that they have, with the token in it.
-                        case "addrs" where isNode && !member.value.items.isEmpty:
-                            .list([.text("http://\(host)")])
-                        default: replace(in: member.value, by: host, isList: isList)
-                        }
-                    return JSONTree.Member(name: member.name, value: value)
-                })
-        default: return tree
-        }
+    private func call(_ id: Int, _ request: AgentRequest, at node: Endpoint) {
+        let present = upstream.credentials.present
+        var call = OutgoingCall(
+            request.method, node.path + request.target, at: CallAddress(node, present.authorities),
+            timeoutMilliseconds: Int(request.timeout / TimeSpan.millisecond),
+            replyBytesMax: Self.replyBytesMax)
+        (call.headers, call.body) = (request.headers, request.body)
+        if !present.token.isEmpty { call.headers.append(("Discovery-Token", present.token)) }
+        calls[id] = loop.call(call) { [self] in take($0, of: id) }
     }
 
     /// Without the control bytes that a header of a call must not have.
@@ -291,15 +179,4 @@ final class Forwarder: LoopDelegate {
 
     func hostHungUp(_ address: CallAddress) {}
     func turnEnded(_ loop: EventLoop) {}
-}
-
-extension Span<UInt8> {
-    fileprivate func contains(_ word: String) -> Bool {
-        let word = Array(word.utf8)
-        guard let first = word.first, count >= word.count else { return false }
-        for start in 0...count - word.count where self[start] == first {
-            if (0..<word.count).allSatisfy({ self[start + $0] == word[$0] }) { return true }
-        }
-        return false
-    }
 }

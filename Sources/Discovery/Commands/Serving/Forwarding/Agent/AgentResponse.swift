@@ -1,0 +1,50 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+
+/// A response as it goes to a client.
+struct AgentResponse: Sendable {
+    var status = 200
+    var contentType = ""
+    var headers: AgentRequest.Pairs = []
+    /// Not compressed.
+    var body: [UInt8] = []
+
+    private static let codeStart = Array(#"{"code":"#.utf8)
+    private static let json = "application/json; charset=utf-8"
+
+    /// The native API's outcome, which is the first member of the body.
+    var code: Int? {
+        guard body.starts(with: Self.codeStart) else { return nil }
+        let digits = body.dropFirst(Self.codeStart.count).prefix(8).prefix {
+            $0 != UInt8(ascii: ",") && $0 != UInt8(ascii: "}")
+        }
+        return Int(String(decoding: digits, as: UTF8.self))
+    }
+
+    /// What a load balancer says that has no node behind it. A node may say 503 too.
+    var isOfGateway: Bool { (502...504).contains(status) }
+    /// Whether another node, or a later attempt, may succeed.
+    var isUnable: Bool { isOfGateway || code == -500 || code == -503 }
+    var isDenied: Bool { status == 401 || status == 403 || code == -403 }
+    var isNotFound: Bool { status == 404 || code == -404 }
+    var isSuccess: Bool { status / 100 == 2 && code ?? 0 == 0 }
+
+    /// For the log.
+    var summary: String {
+        "HTTP \(status): \(String(decoding: body.prefix(400).trimmed, as: UTF8.self))"
+    }
+
+    /// `data`: JSON.
+    static func native(_ code: Int, _ message: String? = nil, data: [UInt8]? = nil) -> Self {
+        let message = JSONTree.text(message ?? "\(code)").json
+        var body = Array(#"{"code":\#(code),"message":\#(message),"ttl":1"#.utf8)
+        if let data { body += Array(#","data":"#.utf8) + data }
+        return Self(
+            contentType: json, headers: [("Kratos-Status-Code", "\(code)")], body: body + "}".utf8)
+    }
+
+    static func unavailable(_ cause: String, for request: AgentRequest) -> Self {
+        let native = native(-503, cause)
+        return request.isNative ? native : Self(status: 503, contentType: json, body: native.body)
+    }
+}

@@ -1,0 +1,37 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+
+/// Makes Eureka's clients read all apps again after one of them has got a remembered list.
+///
+/// A delta has only the changes of three minutes. A client notices a gap by the delta's hash, but
+/// that counts only statuses, so a replaced instance would go unnoticed.
+struct HashSpoiler {
+    /// Each client first gets one true delta. If the first delta after a failure has a wrong hash,
+    /// py-eureka-client waits for a lock that it holds itself, and sends no more heartbeats.
+    private static let delay = 35 * TimeSpan.second
+    /// Three of a client's usual intervals.
+    private static let duration = 90 * TimeSpan.second
+
+    private var start = Instant.longAgo
+
+    mutating func noteRememberedList() { start = .max }
+
+    /// The time counts from the first delta, because a node refuses deltas after its start.
+    mutating func pass(_ delta: inout AgentResponse, at now: Instant) {
+        start = min(start, now + Self.delay)
+        guard now >= start, now < start + Self.duration,
+            let position = delta.eurekaValue("apps__hashcode")
+        else { return }
+        delta.body.insert(contentsOf: "STALE_1_".utf8, at: position)
+    }
+}
+
+extension AgentResponse {
+    /// Where the value of one of the first members of Eureka's list begins, in XML or in JSON.
+    func eurekaValue(_ name: String) -> Int? {
+        let start = body.prefix(200)
+        return
+            (start.firstRange(of: "<\(name)>".utf8) ?? start.firstRange(of: "\(name)\":\"".utf8))?
+            .upperBound
+    }
+}

@@ -1,0 +1,62 @@
+internal import DiscoveryWire
+
+/// Where the members of a JSON object are, down to some depth. Cutting the lists out of a response
+/// takes one pass over its bytes, where a `JSONTree` would cost more than forwarding it.
+struct JSONOutline {
+    private(set) var name = ""
+    private(set) var bytes: ArraySlice<UInt8> = []
+    private(set) var members: [JSONOutline] = []
+
+    /// Malformed text gives some outline.
+    init(_ text: [UInt8], depth: Int) {
+        var index = 0
+        self.init(text, at: &index, depth: depth)
+    }
+
+    private init(_ text: [UInt8], at index: inout Int, depth: Int) {
+        while index < text.count, text[index] <= UInt8(ascii: " ") { index += 1 }
+        let start = index
+        if depth > 0, index < text.count, text[index] == UInt8(ascii: "{") {
+            repeat {
+                index += 1
+                let name = JSONOutline(text, at: &index, depth: 0)
+                guard index < text.count, text[index] == UInt8(ascii: ":") else { break }
+                index += 1
+                members.append(JSONOutline(text, at: &index, depth: depth - 1))
+                members[members.count - 1].name = name.tree.text
+            } while index < text.count && text[index] == UInt8(ascii: ",")
+            index = min(index + 1, text.count)
+        } else {
+            index = Self.end(ofValueAt: index, in: text.span)
+        }
+        bytes = text[start..<index]
+    }
+
+    subscript(name: String) -> JSONOutline? { members.first { $0.name == name } }
+
+    /// Null if the value is malformed.
+    var tree: JSONTree {
+        do throws(Rejection) { return try JSONTree.read(bytes.span, "") } catch { return .null }
+    }
+
+    private static func end(ofValueAt start: Int, in text: Span<UInt8>) -> Int {
+        var (index, depth) = (start, 0)
+        while index < text.count {
+            switch text[index] {
+            case UInt8(ascii: "\""):
+                index += 1
+                while index < text.count, text[index] != UInt8(ascii: "\"") {
+                    index += text[index] == UInt8(ascii: "\\") ? 2 : 1
+                }
+            case UInt8(ascii: "{"), UInt8(ascii: "["): depth += 1
+            case UInt8(ascii: "}"), UInt8(ascii: "]"):
+                if depth == 0 { return index }
+                depth -= 1
+            case UInt8(ascii: ","), UInt8(ascii: ":"): if depth == 0 { return index }
+            default: break
+            }
+            index += 1
+        }
+        return text.count
+    }
+}

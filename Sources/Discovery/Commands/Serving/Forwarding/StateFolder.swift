@@ -1,0 +1,173 @@
+internal import DiscoveryCore
+internal import DiscoveryShared
+internal import DiscoveryWire
+internal import Dispatch
+import Glibc
+internal import Synchronization
+
+/// The folder of `forward --state`, with one file for each list and each kept write. So damage
+/// costs one of them, and a full disk can still forget. A file's time of modification is that of
+/// the write's arrival, or of the list's last confirmation.
+final class StateFolder: Sendable {
+    typealias ListChange = (key: ListKey, list: RememberedList?, change: ListCache.Change)
+
+    private let path: String
+    /// Holds the lock.
+    private let descriptor: Int32
+    private let servers: [String]
+    /// Lists can be large, and no client waits for them to be saved.
+    private let queue = DispatchQueue(label: "discovery.forward.state")
+    private let batchCount = Atomic(0)
+    private let hasWarned = Atomic(false)
+
+    private static let (listPrefix, writePrefix, asideSuffix) = ("list-", "write-", ".tmp")
+
+    init(_ path: String, servers: [String]) throws(TextFileError) {
+        if unsafe mkdir(path, 0o700) != 0, errno != EEXIST { throw .lastOfSystem }
+        let folder = unsafe open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard folder >= 0 else { throw .lastOfSystem }
+        guard flock(folder, LOCK_EX | LOCK_NB) == 0 else {
+            close(folder)
+            throw .system("another process uses it")
+        }
+        (self.path, descriptor, self.servers) = (path, folder, servers)
+    }
+
+    deinit { close(descriptor) }
+
+    var isSaving: Bool { batchCount.load(ordering: .relaxed) > 0 }
+
+    func waitUntilSaved() { queue.sync {} }
+
+    // MARK: Loading
+
+    func load(into agent: inout Agent, at now: Moment) {
+        let names = names.filter { $0.hasPrefix(Self.listPrefix) || $0.hasPrefix(Self.writePrefix) }
+        for name in names.sorted(by: { ($0.count, $0) < ($1.count, $1) }) {
+            if name.hasSuffix(Self.asideSuffix) {
+                unsafe unlinkat(descriptor, name, 0)
+                continue
+            }
+            if !load(name, into: &agent, at: now) {
+                let content = name.hasPrefix(Self.listPrefix) ? "a list" : "an acknowledged write"
+                CommandOutput.note("warning: \(path)/\(name) is unreadable, so \(content) is lost")
+                unsafe renameat(descriptor, name, descriptor, "damaged-" + name)
+            }
+        }
+    }
+
+    private func load(_ name: String, into agent: inout Agent, at now: Moment) -> Bool {
+        guard let (bytes, modified) = read(name), let file = StateFile(bytes) else { return false }
+        let time = now.monotonic - max(.zero, now.wall - modified)
+        if name.hasPrefix(Self.writePrefix) {
+            guard let id = Int(name.dropFirst(Self.writePrefix.count)), let request = file.request
+            else { return false }
+            return agent.restore(request, id: id, arrived: time, at: now.monotonic)
+        }
+        // Without a node in common, the list is from another cluster.
+        if file.servers.contains(where: servers.contains) {
+            agent.lists.restore(file.list(confirmed: time), for: file.key, at: now.monotonic)
+        } else {
+            unsafe unlinkat(descriptor, name, 0)
+        }
+        return true
+    }
+
+    private var names: [String] {
+        guard let folder = unsafe opendir(path) else { return [] }
+        defer { unsafe closedir(folder) }
+        var names: [String] = []
+        while let entry = unsafe readdir(folder) {
+            let start = unsafe UnsafeRawPointer(entry) + MemoryLayout<dirent>.offset(of: \.d_name)!
+            names.append(unsafe String(cString: start.assumingMemoryBound(to: CChar.self)))
+        }
+        return names
+    }
+
+    private func read(_ name: String) -> ([UInt8], WallTime)? {
+        let file = unsafe openat(descriptor, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        var facts = stat()
+        guard unsafe fstat(file, &facts) == 0, facts.st_size <= ListCache.bytesMax else {
+            return nil
+        }
+        var bytes = [UInt8](repeating: 0, count: facts.st_size)
+        guard unsafe Glibc.read(file, &bytes, facts.st_size) == facts.st_size else { return nil }
+        let seconds = min(max(0, facts.st_mtim.tv_sec), Int(Int64.max / 1_000_000_000))
+        return (bytes, WallTime(Int64(seconds) * 1_000_000_000))
+    }
+
+    // MARK: Saving
+
+    /// Returns the problem if the write is not on the disk.
+    func save(_ due: DueWrite) -> String? {
+        let name = Self.writePrefix + "\(due.id)"
+        if replace(name, by: StateFile(due.request)), fsync(descriptor) == 0 { return nil }
+        let problem = "\(path): \(TextFileError.lastOfSystem)"
+        unsafe unlinkat(descriptor, name, 0)
+        return problem
+    }
+
+    func erase(write id: Int) {
+        let name = Self.writePrefix + "\(id)"
+        if unsafe unlinkat(descriptor, name, 0) == 0, fsync(descriptor) == 0 { return }
+        if errno == ENOENT { return }
+        CommandOutput.note(
+            "warning: \(path)/\(name) cannot be removed, so a restart would repeat that write: "
+                + "\(TextFileError.lastOfSystem)")
+    }
+
+    func save(_ changes: [ListChange], at now: Moment) {
+        batchCount.add(1, ordering: .relaxed)
+        queue.async { [self] in
+            for change in changes { save(change, at: now) }
+            batchCount.subtract(1, ordering: .relaxed)
+        }
+    }
+
+    private func save(_ change: ListChange, at now: Moment) {
+        let parts = [change.key.target] + change.key.headers.map { "\($0): \($1)" }.sorted()
+        let name =
+            Self.listPrefix + StateFile.digest(of: ArraySlice(parts.joined(separator: "\n").utf8))
+        if let list = change.list {
+            let confirmed = now.wall - (now.monotonic - list.confirmed)
+            let time = timespec(tv_sec: Int(confirmed.milliseconds / 1_000), tv_nsec: 0)
+            if change.change == .age, unsafe utimensat(descriptor, name, [time, time], 0) == 0 {
+                return
+            }
+            if replace(name, by: StateFile(change.key, list, servers: servers), modified: time) {
+                return hasWarned.store(false, ordering: .relaxed)
+            }
+            let problem = TextFileError.lastOfSystem
+            if !hasWarned.exchange(true, ordering: .relaxed) {
+                CommandOutput.note("warning: lists cannot be saved in \(path): \(problem)")
+            }
+        }
+        // An outdated file would pass for the confirmed list.
+        unsafe unlinkat(descriptor, name, 0)
+    }
+
+    /// Only the owner may read the file, because checks and clients' headers hold secrets.
+    private func replace(_ name: String, by content: StateFile, modified: timespec? = nil) -> Bool {
+        let aside = name + Self.asideSuffix
+        let flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC
+        let file = unsafe openat(descriptor, aside, flags, 0o600)
+        guard file >= 0 else { return false }
+        var rest = content.bytes[...]
+        while !rest.isEmpty {
+            let count = unsafe rest.withUnsafeBytes { unsafe write(file, $0.baseAddress, $0.count) }
+            if count <= 0 { break }
+            rest = rest.dropFirst(count)
+        }
+        if let modified, rest.isEmpty { unsafe futimens(file, [modified, modified]) }
+        let isDone =
+            unsafe rest.isEmpty && fsync(file) == 0
+            && renameat(descriptor, aside, descriptor, name) == 0
+        let failure = errno
+        close(file)
+        if !isDone { unsafe unlinkat(descriptor, aside, 0) }
+        errno = failure
+        return isDone
+    }
+}

@@ -1,0 +1,192 @@
+import DiscoveryCore
+import DiscoveryHTTP
+import DiscoveryWire
+import TestSupport
+import Testing
+
+@testable import DiscoveryCommands
+
+struct AgentReadTests {
+    private let world = AgentWorld()
+    private let pay = "/v1/health/service/pay"
+
+    init() { world.registry = { _ in .consul(index: 10) } }
+
+    private func polls(_ apps: String) -> AgentWorld.Exchange {
+        world.get("/discovery/polls?env=dev&hostname=\(world.now.nanoseconds)&\(apps)")
+    }
+
+    @Test(arguments: [AgentWorld.NodeState.killed, .frozen])
+    func `the first request of an outage waits under 3 s, and later ones not at all`(
+        state: AgentWorld.NodeState
+    ) {
+        world.get(pay)
+        world.wait(seconds: 7)
+        world.setAll(state)
+        let first = world.get(pay)
+        world.wait(2_800 * TimeSpan.millisecond)
+        #expect(first.response?.index == 10 && first.age != nil && world.get(pay).age == "9")
+        world.setAll(.up)
+        world.wait(seconds: 2)
+        #expect(world.get(pay).age == nil && world.log.count == 2)
+    }
+
+    @Test func `one frozen node is no outage, and its calls go to the other`() {
+        world.states = [.frozen, .up]
+        let read = world.get(pay)
+        world.wait(seconds: 3)
+        #expect(read.response?.index == 10 && read.age == nil && world.log.isEmpty)
+        #expect(world.get(pay).response != nil)
+    }
+
+    @Test func `a key leaves out only what cannot change the list`() {
+        world.get(pay + "?passing&tag=blue")
+        world.setAll(.killed)
+        #expect(
+            world.get(pay + "?stale&tag=blue&wait=1s&passing=&near=_agent").response?.index == 10)
+        let others = [
+            world.get(pay + "?passing"), world.get(pay + "?passing&tag=blue&new=1"),
+            world.get(pay + "?passing&tag=blue", [("X-Consul-Token", "t")]),
+            world.get(pay + "?passing&tag=blue", [("X-Forwarded-For", "10.0.0.9")]),
+            world.get(pay + "?passing&tag=blue", [("User-Agent", CommandAgent.name)]),
+        ]
+        #expect(others.allSatisfy { $0.response?.status == 503 })
+    }
+
+    @Test(arguments: [(9, 200, 0), (10, 200, 5), (11, 503, 5)])
+    func `a blocking query never gets an older list`(index: Int, status: Int, seconds: Int) {
+        world.get(pay)
+        world.setAll(.killed)
+        let query = world.get(pay + "?index=\(index)&wait=5s")
+        world.wait(max(.zero, seconds * TimeSpan.second - 200 * TimeSpan.millisecond))
+        #expect((query.response == nil) == (seconds > 0))
+        world.wait(200 * TimeSpan.millisecond)
+        #expect(query.response?.status == status)
+    }
+
+    @Test func `a refusal deletes the list, also that of a refresh`() {
+        world.get(pay)
+        world.registry = { _ in AgentResponse(status: 403) }
+        world.wait(seconds: 32)
+        world.setAll(.killed)
+        #expect(world.get(pay).response?.status == 503)
+    }
+
+    @Test func `a list is refreshed every 30 s for an hour, with its index`() {
+        world.get(pay)
+        world.wait(seconds: 7_200)
+        let refreshes = world.served.dropFirst()
+        #expect((115...120).contains(refreshes.count))
+        #expect(
+            refreshes.allSatisfy {
+                $0.consulIndex == 10 && $0.header("user-agent") == CommandAgent.name
+            })
+        world.setAll(.killed)
+        #expect(Int(world.get(pay).age ?? "") ?? 0 >= 3_600)
+    }
+
+    @Test(arguments: [(10, 10), (70, 2)])
+    func `a node that has just returned empty wipes no list`(seconds: Int, index: Int64) {
+        world.get(pay)
+        world.setAll(.killed)
+        world.get(pay)
+        world.setAll(.up)
+        world.registry = { _ in .consul(index: 2, "[]") }
+        world.wait(seconds: seconds)
+        #expect(world.get(pay).text == "[]")
+        world.setAll(.killed)
+        #expect(world.get(pay).response?.index == index)
+    }
+
+    @Test func `the oldest lists make room`() {
+        world.registry = { _ in .consul(index: 10, String(repeating: "x", count: 1 << 20)) }
+        for number in 0..<70 {
+            world.get("\(pay)\(number)")
+            world.wait(100 * TimeSpan.millisecond)
+        }
+        world.setAll(.killed)
+        #expect([0, 69].map { world.get("\(pay)\($0)").response?.status } == [503, 200])
+    }
+
+    // MARK: Native polls
+
+    @Test func `each app of a poll is remembered whole, without its cursor`() throws {
+        let cart = AgentResponse.app(7, more: #""cursor":"c-1","#)
+        world.registry = { _ in .polls(#""cart":\#(cart),"pay":\#(AgentResponse.app(5))"#) }
+        _ = polls("appid=pay&latest_timestamp=0&appid=cart&latest_timestamp=0")
+        world.registry = { _ in .polls(#""cart":{"base":"c-1","latest_timestamp":8}"#) }
+        _ = polls("appid=cart&latest_timestamp=7&cursor=c-1")
+        world.setAll(.killed)
+        let text = polls(
+            "appid=unseen&appid=cart&appid=infra.discovery&appid=pay&latest_timestamp=0,0,0,5"
+        ).text
+        let data = try JSONTree.read(text.utf8.span, "the response")["data"]
+        #expect(data.members.map(\.name) == ["cart", "infra.discovery"])
+        #expect(text.contains(AgentResponse.app(7)) && text.contains("http://127.0.0.1:7171"))
+        let ahead = polls("appid=cart&latest_timestamp=8")
+        world.wait(seconds: 29)
+        #expect(ahead.response == nil)
+        world.wait(seconds: 1)
+        #expect(ahead.response?.code == -304)
+    }
+
+    @Test func `a client that joins its apps gets all of them or an error`() {
+        world.registry = { _ in .polls(#""pay":\#(AgentResponse.app(5))"#, missing: #""gone""#) }
+        _ = polls("appid=pay,gone&latest_timestamp=0,0")
+        world.setAll(.killed)
+        #expect(polls("appid=pay,unseen&latest_timestamp=0,0").response?.code == -503)
+        #expect(polls("appid=pay,gone&latest_timestamp=0,0").text.contains(AgentResponse.app(5)))
+    }
+
+    @Test func `a poll at a frozen node ends before the library gives up`() {
+        world.registry = { _ in nil }
+        let poll = world.get(
+            "/discovery/polls?env=dev&appid=infra.discovery&latest_timestamp=5",
+            [(AgentRequest.holdHeader, "9000")])
+        world.setAll(.frozen)
+        world.wait(seconds: 9)
+        #expect(poll.response == nil && world.calls.count == 1)
+        world.wait(900 * TimeSpan.millisecond)
+        #expect(poll.response?.code == -304)
+    }
+
+    @Test(arguments: ["", "{", #"{"a"#, #"{"a":"\"#, #"{"a":{"b":[}"#, "{,:}", "]"])
+    func `malformed JSON has an outline without lists`(text: String) {
+        #expect(JSONOutline(Array(text.utf8), depth: 3)["data"] == nil)
+    }
+
+    // MARK: Eureka
+
+    @Test func `a delta does not wait for nodes that hang`() {
+        world.setAll(.frozen)
+        world.get(pay)
+        world.wait(seconds: 3)
+        #expect(world.get("/eureka/apps/delta").response?.status == 503)
+    }
+
+    @Test func `all apps are read again only after a delta has changed, and once more by clients`()
+    {
+        var version = 1
+        world.registry = { _ in
+            let start = "<versions__delta>\(version)</versions__delta><apps__hashcode>UP_1_<"
+            return AgentResponse(body: Array((start + AgentResponse.padding).utf8))
+        }
+        world.get("/eureka/v2/apps/")
+        world.wait(seconds: 70)
+        version = 2
+        world.wait(seconds: 30)
+        #expect(
+            world.served.dropFirst().map(\.path) == Array(repeating: "/eureka/apps/delta", count: 3)
+                + ["/eureka/apps"])
+        world.setAll(.killed)
+        #expect(world.get("/eureka/apps/delta").response?.status == 503)
+        #expect(world.get("/eureka/apps", [("Accept", "application/json")]).response?.status == 503)
+        #expect(world.get("/eureka/apps").text.hasPrefix("<versions__delta>2<"))
+        world.setAll(.up)
+        for (seconds, isSpoilt) in [(200, false), (30, false), (30, true), (60, true), (30, false)]
+        {
+            world.wait(seconds: seconds)
+            #expect(world.get("/eureka/apps/delta").text.contains(">UP_1_<") != isSpoilt)
+        }
+    }
+}

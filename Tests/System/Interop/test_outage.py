@@ -1,0 +1,276 @@
+"""Programs behind `discovery forward` while no node responds."""
+import json
+import re
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+import consul
+import pytest
+
+from replies import send
+from support import (
+    DISCOVERY, eventually, free_port, get, instances, register, start_backend, start_node)
+from test_recordings import names, recorded
+
+SETTINGS = "consul.enabled = true\neureka.enabled = true\n"
+REGISTER, PAY = "/v1/agent/service/register", "/v1/health/service/pay"
+both_outages = pytest.mark.parametrize("stop", [signal.SIGKILL, signal.SIGSTOP])
+EUREKA_PROGRAM = """
+import sys
+from py_eureka_client import eureka_client
+errors = []
+client = eureka_client.init(
+    eureka_server=sys.argv[1], app_name=sys.argv[2], instance_id="one", instance_host="127.0.0.1",
+    instance_ip="127.0.0.1", instance_port=81, renewal_interval_in_secs=1,
+    on_error=lambda kind, _: errors.append(kind))
+print(errors, [each.instanceId for each in client.applications.get_application("pay").instances],
+      flush=True)
+sys.stdin.read()
+eureka_client.stop()
+"""
+
+
+class Site:
+    """A node with a store and the app pay, and `forward`."""
+
+    def __init__(self, programs, folder):
+        self.programs, self.folder = programs, folder
+        self.node, self.agent = (f"127.0.0.1:{free_port()}" for _ in range(2))
+        self.state, self.log = folder / "state", folder / "forward.log"
+        self.start_node()
+        register(self.node, "pay", "p1", start_backend("p1"), "dev", "sh001")
+
+    def start_node(self):
+        settings = SETTINGS + f'store.folder = "{self.folder}/store"'
+        start_node(self.programs, self.folder, settings, self.node)
+        self.process = self.programs.all[-1]
+
+    def start_agent(self, *flags, before=(), server=None):
+        self.forward = self.programs.start(
+            *before, DISCOVERY, "forward", "--listen", self.agent, "--server", server or self.node,
+            *flags, stderr=self.log.open("w"))
+        eventually(lambda: "forwarding" in self.log.read_text())
+
+    def stop_agent(self, number):
+        self.forward.send_signal(number)
+        self.forward.wait()
+
+    def down(self, stop=signal.SIGKILL):
+        """An orderly stop in the place of a kill, so that the store has every write."""
+        self.stop = stop
+        if stop == signal.SIGSTOP:
+            return self.process.send_signal(stop)
+        self.process.terminate()
+        self.process.wait()
+
+    def up(self):
+        self.process.send_signal(signal.SIGCONT) if self.stop == signal.SIGSTOP else self.start_node()
+        eventually(lambda: "after an outage" in self.log.read_text())
+
+    def add(self, name):
+        return send(self.agent, "PUT", REGISTER, {"Name": name, "Port": 80}).status
+
+    def services(self):
+        return set(send(self.node, "GET", "/v1/agent/services").body)
+
+
+@pytest.fixture
+def site(programs, tmp_path):
+    return Site(programs, tmp_path)
+
+
+@both_outages
+def test_py_consul_starts_and_stops(site, stop):
+    site.start_agent()
+    client = consul.Consul(*site.agent.split(":"))
+
+    def start(name):
+        assert client.kv.get("config/", recurse=True)[1] is None and client.status.leader()
+        assert client.agent.service.register(name, port=80, check=consul.Check.ttl("60s"))
+        assert client.agent.check.ttl_pass(f"service:{name}")
+        return [each["Node"]["Node"] for each in client.health.service("pay", passing=True)[1]]
+
+    assert start("old") == ["p1"]
+    site.down(stop)
+    assert start("new") == ["p1"] and client.agent.service.deregister("old")
+    with pytest.raises(consul.ConsulException):
+        client.health.service("unseen")
+    site.up()
+    eventually(lambda: site.services() == {"new"})
+    assert len(site.log.read_text().splitlines()) == 3
+
+
+@both_outages
+def test_py_eureka_client_starts_and_stops(site, stop):
+    def start(name):
+        program = site.programs.start(
+            sys.executable, "-c", EUREKA_PROGRAM, f"http://{site.agent}/eureka/", name,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        assert program.stdout.readline() == "[] ['p1']\n"
+        return program
+
+    site.start_agent()
+    old = start("old")
+    site.down(stop)
+    start("new")
+    old.stdin.close()
+    old.wait(20)
+    site.up()
+    eventually(lambda: instances(site.node, "new", "dev"))
+    eventually(lambda: send(site.node, "GET", "/eureka/apps/OLD").status == 404, 70)
+
+
+@both_outages
+def test_run_and_watch_start_but_other_commands_cannot_tell(site, stop, dev_env):
+    def start(name):
+        port, log = free_port(), site.folder / f"{name}.log"
+        program = site.programs.start(
+            DISCOVERY, "run", name, "one", "--server", site.agent, "--lease", "9s", "--addr",
+            f"http://127.0.0.1:{port}", "--", sys.executable, "-m", "http.server", port,
+            "--bind", "127.0.0.1", stderr=log.open("w"))
+        eventually(lambda: f"registered {name}" in log.read_text())
+        return program
+
+    def watch():
+        program = site.programs.start(
+            DISCOVERY, "watch", "pay", "--server", site.agent, stdout=subprocess.PIPE, text=True)
+        assert "p1" in program.stdout.readline()
+
+    def command(*words):
+        return subprocess.run([DISCOVERY, *words, "--server", site.agent]).returncode
+
+    site.start_agent()
+    old = start("old")
+    watch()
+    assert command("fetch", "pay") == 0
+    site.down(stop)
+    watch()
+    new = start("new")
+    old.terminate()
+    old.wait(20)
+    assert [command("fetch", "pay"), command("cancel", "pay", "p1")] == [3, 3]
+    site.up()
+    eventually(lambda: instances(site.node, "new", "dev") and not instances(site.node, "old", "dev"))
+    assert instances(site.node, "pay", "dev")
+    new.terminate()
+    new.wait(20)
+
+
+@pytest.mark.parametrize(
+    "api, client", [(api, name) for api in ("consul", "eureka") for name in names(api)])
+def test_a_recorded_client_gets_what_it_got_from_a_node(site, api, client):
+    """Except for what the guide leaves out, such as deltas and status overrides."""
+    left_out = re.compile(
+        r"/delta|/status\?|/status$|/metadata|/instances/|maintenance|/check/(fail|warn|update)"
+        r"|/v1/agent/(services|checks|members|host|health|service/(?!(de)?register))"
+        r"|/v1/catalog/(de)?register|/actuator")
+    requests = {}
+    for method, target, body, headers in recorded(api, client):
+        is_instance = method == "GET" and re.search(r"/apps/[^/?]+/[^/?]", target)
+        if not left_out.search(target) and not is_instance:
+            target = re.sub(r"(index|hash)=[^&]*", "index=0", target)
+            requests[method, target, str(body)] = (method, target, body, headers)
+    site.start_agent()
+    worked = [each for each in requests.values() if send(site.agent, *each).status < 300]
+    site.down()
+    assert worked and not [each[:2] for each in worked if send(site.agent, *each).status >= 500]
+
+
+def test_a_write_is_carried_out_after_a_half_close(site):
+    site.start_agent()
+    body = json.dumps({"Name": "web"})
+    with socket.create_connection(site.agent.split(":")) as link:
+        link.sendall(f"PUT {REGISTER} HTTP/1.1\r\nHost: localhost\r\n"
+                     f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+        link.shutdown(socket.SHUT_WR)
+        assert link.makefile().readline().split()[1] == "200"
+    assert site.services() == {"web"}
+
+
+def test_a_refresh_is_no_consumer_even_in_the_dialect_of_a_client(site):
+    target = f"http://{site.node}/discovery/polls?env=dev&appid=pay&latest_timestamp=0&hostname="
+    get(target + "refresh", {"User-Agent": "blademaster discovery-command"})
+    assert "refresh" not in get(f"http://{site.node}/discovery/consumers?env=dev&appid=pay")
+    get(target + "program", {"User-Agent": "blademaster"})
+    eventually(lambda: "program" in get(f"http://{site.node}/discovery/consumers?env=dev&appid=pay"))
+
+
+def test_a_stop_without_a_folder_names_each_lost_write(site):
+    site.start_agent()
+    site.down()
+    assert [site.add("a"), site.add("b")] == [200, 200]
+    site.stop_agent(signal.SIGTERM)
+    assert re.findall(r"registration of (\w) is dropped", site.log.read_text()) == ["a", "b"]
+
+
+def test_a_kill_at_any_moment_loses_no_acknowledged_write(site):
+    site.down()
+    acknowledged = []
+
+    def write(turn):
+        try:
+            for number in range(40):
+                assert site.add(f"s{turn}-{number}") == 200
+                acknowledged.append(f"s{turn}-{number}")
+        except OSError:
+            pass
+
+    for turn in range(12):
+        site.start_agent("--state", site.state)
+        assert "warning" not in site.log.read_text()
+        writer = threading.Thread(target=write, args=(turn,))
+        writer.start()
+        time.sleep(0.01 + 0.007 * turn)
+        site.stop_agent(signal.SIGKILL)
+        writer.join()
+    site.start_agent("--state", site.state)
+    site.up()
+    eventually(lambda: site.services() >= set(acknowledged))
+    eventually(lambda: not list(site.state.glob("write-*")))
+    assert acknowledged
+
+
+def test_lists_survive_a_restart_unless_they_are_damaged_or_of_another_cluster(site):
+    site.start_agent("--state", site.state, before=["env", "DISCOVERY_TOKEN=own-secret"])
+    before = send(site.agent, "GET", PAY)
+    assert send(site.agent, "GET", "/v1/catalog/services").status == 200
+    site.down()
+    assert [site.add("a"), site.add("b")] == [200, 200]
+    site.stop_agent(signal.SIGTERM)
+    files = sorted(site.state.iterdir())
+    assert {file.stat().st_mode & 0o777 for file in files} == {0o600} and len(files) == 4
+    assert not any(b"own-secret" in file.read_bytes() for file in files)
+    for file in files:
+        if b"catalog" in file.read_bytes() or b'"Name": "a"' in file.read_bytes():
+            file.write_bytes(file.read_bytes()[:-1])
+    site.start_agent("--state", site.state)
+    assert site.log.read_text().count("is unreadable") == 2
+    assert send(site.agent, "GET", PAY) == before
+    assert send(site.agent, "GET", "/v1/catalog/services").status == 503
+    site.stop_agent(signal.SIGKILL)
+    site.start_agent("--state", site.state, server=site.node.replace("127.0.0.1", "localhost"))
+    assert send(site.agent, "GET", PAY).status == 503
+    site.up()
+    eventually(lambda: site.services() == {"b"})
+
+
+def test_a_full_disk_refuses_writes_and_still_serves_lists(site):
+    site.state.mkdir()
+    script = 'mount -t tmpfs -o size=4k full "$0" && echo x >"$0/ballast" && exec "$@"'
+    site.start_agent(
+        "--state", site.state, before=["unshare", "--mount", "sh", "-c", script, site.state])
+    assert site.add("a") == 200 and send(site.agent, "GET", PAY).status == 200
+    site.down()
+    assert site.add("b") == 503 and send(site.agent, "GET", PAY).status == 200
+    assert "cannot be kept" in site.log.read_text()
+    eventually(lambda: "lists cannot be saved" in site.log.read_text())
+
+
+def test_a_folder_that_cannot_be_used_does_not_stop_the_start(site):
+    site.state.write_text("a file")
+    site.start_agent("--state", site.state)
+    assert "kept only in memory" in site.log.read_text() and site.add("a") == 200
