@@ -49,9 +49,10 @@ echo "tarball: runs with the package's libraries"
 
 chroot "$root" apt-get install -y --no-install-recommends \
     curl dbus openssh-server openssl sudo systemd >/dev/null
-unit=/lib/systemd/system/discovery.service
-chroot "$root" systemd-analyze verify "$unit"
-chroot "$root" systemd-analyze security --offline=true --threshold=25 "$unit" | tail -1
+for unit in /lib/systemd/system/discovery{,-forward}.service; do
+    chroot "$root" systemd-analyze verify "$unit"
+    chroot "$root" systemd-analyze security --offline=true --threshold=25 "$unit" | tail -1
+done
 
 # The machines begin without the package, but with its libraries, because they have no mirror.
 chroot "$root" dpkg --purge discovery >/dev/null

@@ -163,6 +163,20 @@ def test_a_crash_or_the_watchdog_leaves_a_backtrace(cluster, name):
     settle(cluster)
 
 
+def test_forward_is_off_until_it_is_enabled_and_keeps_its_lists(cluster):
+    machine, nodes = cluster[1], "curl -si 127.0.0.1:7170/discovery/nodes"
+    assert machine.type("systemctl is-enabled discovery-forward")[1] == "disabled\n"
+    machine.run("printf 'NODES=127.0.0.1:7171\\nLISTEN=127.0.0.1:7170\\n'"
+                " | sudo tee /etc/discovery/forward")
+    machine.run("sudo systemctl enable --now discovery-forward")
+    eventually(lambda: '"code":0' in machine.type(nodes)[1])
+    machine.run("sudo systemctl stop discovery && sudo systemctl restart discovery-forward")
+    eventually(lambda: "Age:" in machine.type(nodes)[1])
+    assert "unknown" not in machine.run(nodes)
+    machine.restart()
+    settle(cluster)
+
+
 def test_a_purge_names_what_it_keeps(cluster):
     machine = cluster[2]
     assert int(machine.run("dpkg-query -Wf '${Installed-Size}' discovery")) > 1000
