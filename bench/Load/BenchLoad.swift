@@ -82,7 +82,7 @@ struct BenchLoad {
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
-        streams, evacuation, splits, pods, mirror, visibility, paced, changes, crowd, soak
+        streams, evacuation, splits, pods, mirror, forward, visibility, paced, changes, crowd, soak
 
     /// The compiler optimises for size whatever these leave out.
     static let training: [Scenario] = [
@@ -123,6 +123,7 @@ extension Bench {
         case .splits: return try splits()
         case .pods: return try importing()
         case .mirror: return try mirroring()
+        case .forward: return try forwarding()
         case .visibility: return try visibility()
         case .soak: return try soak()
         case .store: return try store()
