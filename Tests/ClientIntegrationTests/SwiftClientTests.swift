@@ -50,6 +50,7 @@ extension ClientIntegrationTests {
             #expect(try node.register("other").code == 0)
             let old = try makeClient(agent, host: "old")
             let new = try makeClient(agent, host: "new") { $0.registrations = [registration()] }
+            let pickers = [await old.picker(for: Self.appID), await new.picker(for: Self.appID)]
             try await running([old]) {
                 #expect(try await eventuallyAsync { await hosts(old) == ["other"] })
                 try await old.register(registration())
@@ -61,7 +62,7 @@ extension ClientIntegrationTests {
                 let isSettled = try eventually { try node.hostnames() == ["new", "other"] }
                 #expect(isSettled)
             }
-            withExtendedLifetime(forwarder) {}
+            withExtendedLifetime((forwarder, pickers)) {}
         }
 
         @Test func `a picker follows a schedule and an evacuation`() async throws {

@@ -98,6 +98,21 @@ struct AgentReadTests {
         #expect(world.get(pay).response?.index == index)
     }
 
+    @Test func `a client that varies a parameter causes a bounded number of refreshes`() {
+        for number in 0..<3_000 { world.get("\(pay)?_=\(number)") }
+        world.wait(seconds: 40)
+        #expect((3_070...3_770).contains(world.served.count))
+    }
+
+    @Test func `a node that responds only to probes is left when a client gives up`() {
+        world.registry = { _ in nil }
+        let first = world.get(pay)
+        world.wait(seconds: 3)
+        world.leave(first)
+        world.get(pay)
+        #expect(world.calls.values.map(\.node) == [1])
+    }
+
     @Test func `the oldest lists make room`() {
         world.registry = { _ in .consul(index: 10, String(repeating: "x", count: 1 << 20)) }
         for number in 0..<70 {
@@ -128,6 +143,39 @@ struct AgentReadTests {
         #expect(ahead.response == nil)
         world.wait(seconds: 1)
         #expect(ahead.response?.code == -304)
+    }
+
+    @Test(arguments: ["blademaster", "curl"])
+    func `a refresh finds a change in the client's form, and an app that is gone`(agent: String) {
+        let target = "/discovery/polls?env=dev&appid=pay&latest_timestamp=0"
+        var latest: Int64? = 5
+        world.registry = { request in
+            guard let latest else { return .native(request.route == .poll ? -404 : -304) }
+            let isPlain = request.route == .poll || agent == "curl"
+            let app = AgentResponse.app(latest, more: isPlain ? #""scheduler":{},"# : "")
+            return request.route == .poll
+                ? .native(0, data: Array(app.utf8)) : .polls(#""pay":\#(app)"#)
+        }
+        world.get(target, [("User-Agent", agent)])
+        for next in [6, nil] as [Int64?] {
+            latest = next
+            world.setAll(.up)
+            world.wait(seconds: 100)
+            world.setAll(.killed)
+            let text = world.get(target, [("User-Agent", agent)]).text
+            #expect(text.contains(#""latest_timestamp":6"#) == (next != nil))
+            #expect(text.contains("scheduler") == (next != nil && agent == "curl"))
+        }
+    }
+
+    @Test func `a slow list reaches a poll with a short hold`() {
+        world.registry = { _ in .polls(#""pay":\#(AgentResponse.app(5))"#) }
+        world.setAll(.slow(800 * TimeSpan.millisecond))
+        let poll = world.get(
+            "/discovery/polls?env=dev&appid=pay&latest_timestamp=0",
+            [(AgentRequest.holdHeader, "100")])
+        world.wait(seconds: 1)
+        #expect(poll.response?.code == 0)
     }
 
     @Test func `a client that joins its apps gets all of them or an error`() {

@@ -87,6 +87,20 @@ struct AgentWriteTests {
         #expect(codes == [-404, 0, 0] && world.served.map(\.route) == [.register, .renew])
     }
 
+    @Test func `a program's deregistration is delivered although a successor has registered`() {
+        world.setAll(.killed)
+        for _ in 0..<3 { for route in [Route.cancel, .register] { world.native(route, "h") } }
+        world.registry = { _ in .native(0) }
+        #expect(deliveredPaths() == [Route.cancel.path])
+    }
+
+    @Test func `a kept registration that a proxy does not know is logged as dropped`() {
+        world.setAll(.killed)
+        register("web")
+        world.registry = { _ in AgentResponse(status: 404) }
+        #expect(deliveredPaths().count == 1 && world.log.last?.contains("is dropped") == true)
+    }
+
     @Test func `a client with a lease learns why a node refuses it`() {
         world.registry = { _ in .native(-503, "the memory is full") }
         #expect(world.native(.register, "h").text.contains("the memory is full"))

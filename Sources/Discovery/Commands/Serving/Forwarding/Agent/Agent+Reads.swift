@@ -36,6 +36,7 @@ extension Agent {
             response = responseAtDeadline(to: request, kind, at: step.now)
         case .delta:
             // At once: py-eureka-client can hang for good if it stops while a delta is under way.
+            lists.hashSpoiler.noteRefusedDelta(at: step.now)
             response = call.refusal ?? .unavailable(nodes.cause, for: request)
         case .write, .other: break
         }

@@ -38,7 +38,7 @@ extension Agent {
         let isFinal = response.status != 429 && Failover<Int>.isFinal(code: response.code ?? 0)
         if due.isKept, !isFinal { return postpone(due, after: response, in: &step) }
         remove(due, in: &step)
-        if response.isSuccess || response.isNotFound {
+        if response.isSuccess || response.isNotFound && due.isRemoval {
             for mark in writes.marks(of: due.write.service) where mark.id < id {
                 remove(mark, in: &step)
             }

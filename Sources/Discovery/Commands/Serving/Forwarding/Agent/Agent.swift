@@ -76,7 +76,11 @@ struct Agent {
     mutating func noteClientLeft(_ id: Int, in step: inout AgentStep) {
         held[id] = nil
         guard let call = calls[id], case .client = call.purpose else { return }
-        if step.now - call.began > call.hold ?? Self.patience { nodes.isSuspected = true }
+        // A node may respond to probes and still hang on this request.
+        let enough = call.hold.map { $0 + Self.holdGrace / 2 } ?? 2 * Self.patience
+        if call.tried.count == 1, step.now - call.began > enough {
+            nodes.failover.moveOn(from: call.node)
+        }
         _ = close(id, in: &step)
     }
 
@@ -213,8 +217,10 @@ struct Agent {
             return
         }
         // After a time-out of its own, the Swift library would take any list, even an older one.
-        calls[id]?.dueAt = end + Self.holdGrace
-        if step.now >= end + Self.holdGrace, let call = close(id, in: &step) {
+        // But a poll with a short hold may only be waiting for a large list.
+        let last = max(end + Self.holdGrace, call.began + 5 * Self.patience)
+        calls[id]?.dueAt = last
+        if step.now >= last, let call = close(id, in: &step) {
             giveUp(id, call, nodes.cause, in: &step)
         }
     }

@@ -17,6 +17,8 @@ struct AgentRequest: Sendable {
     /// Decoded.
     let path: String
     let query: Pairs
+    let isNative: Bool
+    let route: Route?
 
     static let holdHeader = "x1-bmspy-timeout"
     /// The highest `polls.hold_seconds`.
@@ -29,11 +31,10 @@ struct AgentRequest: Sendable {
         let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
         path = String(decoding: PathText.cleaned(bytes.span.extracting(..<mark)), as: UTF8.self)
         query = QueryText.pairs(bytes.span.extracting(min(mark + 1, bytes.count)...))
+        (isNative, route) = (path.hasPrefix("/discovery/"), Self.routes[path])
     }
 
     var encodedPath: Substring { target.prefix { $0 != "?" } }
-    var isNative: Bool { path.hasPrefix("/discovery/") }
-    var route: Route? { isNative ? Self.routes[path] : nil }
     var isWrite: Bool { method != .get && path != Self.envoyPath }
 
     private static let routes = Dictionary(Route.allCases.map { ($0.path, $0) }) { $1 }

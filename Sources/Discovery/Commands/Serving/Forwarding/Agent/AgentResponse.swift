@@ -15,10 +15,10 @@ struct AgentResponse: Sendable {
     /// The native API's outcome, which is the first member of the body.
     var code: Int? {
         guard body.starts(with: Self.codeStart) else { return nil }
-        let digits = body.dropFirst(Self.codeStart.count).prefix(8).prefix {
-            $0 != UInt8(ascii: ",") && $0 != UInt8(ascii: "}")
-        }
-        return Int(String(decoding: digits, as: UTF8.self))
+        let rest = body.dropFirst(Self.codeStart.count)
+        let isNegative = rest.first == UInt8(ascii: "-")
+        let digits = rest.dropFirst(isNegative ? 1 : 0).prefix(8).prefix { $0 &- 0x30 < 10 }
+        return digits.reduce(0) { $0 * 10 + Int($1 - 0x30) } * (isNegative ? -1 : 1)
     }
 
     /// What a load balancer says that has no node behind it. A node may say 503 too.

@@ -25,8 +25,11 @@ struct DueWrite {
         }
     }
 
+    var isRemoval: Bool {
+        request.path.contains("/deregister/") || write.kind == .leaseDeregistration
+    }
+
     var title: String {
-        let isRemoval = request.path.contains("/deregister/") || write.kind == .leaseDeregistration
         let subject = write.kind == .check ? "the check \(write.checks[0])" : write.service ?? ""
         return "the \(isRemoval ? "deregistration" : "registration") of \(subject)"
     }

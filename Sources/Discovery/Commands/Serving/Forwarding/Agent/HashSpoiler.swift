@@ -6,8 +6,8 @@ internal import DiscoveryWire
 /// A delta has only the changes of three minutes. A client notices a gap by the delta's hash, but
 /// that counts only statuses, so a replaced instance would go unnoticed.
 struct HashSpoiler {
-    /// Each client first gets one true delta. If the first delta after a failure has a wrong hash,
-    /// py-eureka-client waits for a lock that it holds itself, and sends no more heartbeats.
+    /// A client with the usual interval first gets a true delta. If the first delta after a failure
+    /// has a wrong hash, py-eureka-client waits for a lock that it holds itself, for good.
     private static let delay = 35 * TimeSpan.second
     /// Three of a client's usual intervals.
     private static let duration = 90 * TimeSpan.second
@@ -15,6 +15,10 @@ struct HashSpoiler {
     private var start = Instant.longAgo
 
     mutating func noteRememberedList() { start = .max }
+
+    mutating func noteRefusedDelta(at now: Instant) {
+        if now - Self.duration < start { start = .max }
+    }
 
     /// The time counts from the first delta, because a node refuses deltas after its start.
     mutating func pass(_ delta: inout AgentResponse, at now: Instant) {

@@ -3,7 +3,8 @@ internal import DiscoveryWire
 /// Where the members of a JSON object are, down to some depth. Cutting the lists out of a response
 /// takes one pass over its bytes, where a `JSONTree` would cost more than forwarding it.
 struct JSONOutline {
-    private(set) var name = ""
+    /// As it is written, with its quotation marks.
+    private(set) var name: ArraySlice<UInt8> = []
     private(set) var bytes: ArraySlice<UInt8> = []
     private(set) var members: [JSONOutline] = []
 
@@ -23,7 +24,7 @@ struct JSONOutline {
                 guard index < text.count, text[index] == UInt8(ascii: ":") else { break }
                 index += 1
                 members.append(JSONOutline(text, at: &index, depth: depth - 1))
-                members[members.count - 1].name = name.tree.text
+                members[members.count - 1].name = name.bytes
             } while index < text.count && text[index] == UInt8(ascii: ",")
             index = min(index + 1, text.count)
         } else {
@@ -32,7 +33,14 @@ struct JSONOutline {
         bytes = text[start..<index]
     }
 
-    subscript(name: String) -> JSONOutline? { members.first { $0.name == name } }
+    func has(name wanted: String) -> Bool {
+        guard name.contains(UInt8(ascii: "\\")) else {
+            return name.dropFirst().dropLast().elementsEqual(wanted.utf8)
+        }
+        return JSONOutline(Array(name), depth: 0).tree.text == wanted
+    }
+
+    subscript(name: String) -> JSONOutline? { members.first { $0.has(name: name) } }
 
     /// Null if the value is malformed.
     var tree: JSONTree {

@@ -19,7 +19,7 @@ struct ListCache {
         var list: RememberedList?
         var asked: Instant
         var refreshAt: Instant
-        /// Whether a delta has shown that Eureka's list of all apps has changed.
+        /// Whether the list is known to have changed; see `ListKey.refresh`.
         var isOutdated = false
     }
 
@@ -29,6 +29,8 @@ struct ListCache {
     private static let refreshInterval = 30 * TimeSpan.second
     private static let refreshedFor = TimeSpan.hour
     private static let refreshesMax = 8
+    /// Enough for 2,000 lists. A client that varies a parameter must not flood the nodes.
+    private static let refreshesPerSweep = 70
     /// As long as a node that has started empty waits for the providers.
     private static let fillingTime = TimeSpan.minute
 
@@ -37,7 +39,7 @@ struct ListCache {
     private var dueKeys: [ListKey] = []
     private var refreshCount = 0
     private var fillingEnds = Instant.longAgo
-    private var hashSpoiler = HashSpoiler()
+    var hashSpoiler = HashSpoiler()
     /// To be taken by whoever saves the lists.
     var changes: [ListKey: Change] = [:]
 
@@ -83,14 +85,17 @@ struct ListCache {
 
     // MARK: Refreshes
 
+    /// To be called once a second.
     mutating func sweep(at now: Instant) {
-        dueKeys = []
-        var expired: [ListKey] = []
+        var (due, expired) = ([(key: ListKey, since: Instant)](), [ListKey]())
         for (key, entry) in entries {
             let idle = now - entry.asked
             if idle > Self.lifetime { expired.append(key) }
-            if idle < Self.refreshedFor, entry.refreshAt <= now { dueKeys.append(key) }
+            if idle < Self.refreshedFor, entry.refreshAt <= now {
+                due.append((key, entry.refreshAt))
+            }
         }
+        dueKeys = due.sorted { $0.since > $1.since }.suffix(Self.refreshesPerSweep).map(\.key)
         for key in expired { remove(key) }
     }
 
@@ -100,8 +105,7 @@ struct ListCache {
             guard let entry = entries[key], entry.refreshAt <= now else { continue }
             refreshCount += 1
             entries[key]?.refreshAt = now + Self.refreshInterval
-            let asDelta = key.isEurekaApps && !entry.isOutdated
-            return (key, key.refresh(after: entry.list?.version ?? 0, asDelta: asDelta))
+            return (key, key.refresh(after: entry.list?.version ?? 0, isOutdated: entry.isOutdated))
         }
         return nil
     }
@@ -115,17 +119,22 @@ struct ListCache {
         refreshCount -= 1
         // A client's response may have overtaken the refresh.
         guard entries[key] != nil, self[key]?.confirmed ?? began <= began else { return }
-        var (response, kind) = (response, RequestKind.list(key))
-        if key.isPolled, let poll = Poll(request) {
+        if response.isDenied { return remove(key) }
+        var response = response
+        if key.isPolled {
             if response.code == -304 { return confirm(key, at: now) }
-            kind = .poll(poll)
-        } else if key.isEurekaApps, request.path.hasSuffix("/delta"), !response.isDenied {
-            guard response.isSuccess else { return }
+            if response.code == -404 {
+                return store(AgentResponse(), version: 0, for: key, at: now)
+            }
+            guard response.isSuccess, let poll = Poll(request) else { return }
+            if poll.apps[0].key == key { return take(&response, to: .poll(poll), at: now) }
+            entries[key]?.isOutdated = true
+        } else if key.isEurekaApps, request.path.hasSuffix("/delta"), response.isSuccess {
             noteDelta(response, of: key, at: now)
-            if entries[key]?.isOutdated == true { entries[key]?.refreshAt = now }
-            return
+        } else {
+            return take(&response, to: .list(key), at: now)
         }
-        take(&response, to: kind, at: now)
+        if entries[key]?.isOutdated == true { entries[key]?.refreshAt = now }
     }
 
     mutating func noteOutageEnded(at now: Instant) { fillingEnds = now + Self.fillingTime }
@@ -140,6 +149,7 @@ struct ListCache {
     private mutating func confirm(_ key: ListKey, at now: Instant) {
         guard self[key] != nil else { return }
         entries[key]?.list?.confirmed = now
+        entries[key]?.isOutdated = false
         entries[key]?.refreshAt = now + Self.refreshInterval
         if changes[key] == nil { changes[key] = .age }
     }
@@ -154,8 +164,11 @@ struct ListCache {
         }
         // One huge list would displace all others.
         guard response.body.count <= Self.bytesMax / 2 else { return remove(key) }
-        let isSame = old?.list?.version == version && old?.list?.response.body == response.body
-        changes[key] = isSame ? changes[key] ?? .age : .content
+        let isSame = old?.list.map {
+            $0.version == version && $0.response.body.holdsSame(as: response.body.span)
+        }
+
+        changes[key] = isSame == true ? changes[key] ?? .age : .content
         let list = RememberedList(response: response, version: version, confirmed: now)
         set(
             Entry(list: list, asked: old?.asked ?? now, refreshAt: now + Self.refreshInterval),

@@ -55,13 +55,19 @@ struct ListKey: Hashable, Sendable {
     var isEurekaApps: Bool { target == Self.eurekaApps || target.hasPrefix(Self.eurekaApps + "?") }
     var byteCount: Int { headers.values.reduce(target.utf8.count) { $0 + $1.utf8.count } }
 
-    /// Reads the list again. With the old `version`, a node that has started empty refuses.
-    func refresh(after version: Int64, asDelta: Bool) -> AgentRequest {
+    /// Whether only `polls` gives the list in its client's form.
+    var needsPolls: Bool { isPolled && headers["user-agent"] != nil }
+
+    /// Reads the list again. With the old `version`, a node that has started empty refuses. Unless
+    /// the list `isOutdated`, Eureka's delta or `poll` first tell whether it has changed. `polls`
+    /// would be silent about an app that the node does not have.
+    func refresh(after version: Int64, isOutdated: Bool) -> AgentRequest {
         var (target, headers) = (target, headers)
-        if asDelta {
+        if isEurekaApps, !isOutdated {
             target = Self.eurekaApps + "/delta" + target.dropFirst(Self.eurekaApps.count)
         } else if isPolled {
-            target += "&latest_timestamp=\(version)"
+            let route = needsPolls && isOutdated ? Route.polls : .poll
+            target = route.path + target.drop { $0 != "?" } + "&latest_timestamp=\(version)"
             headers[AgentRequest.holdHeader] = "1"
         } else if target.hasPrefix("/v1/"), version > 0 {
             target += (target.contains("?") ? "&" : "?") + "index=\(version)&wait=1ms"

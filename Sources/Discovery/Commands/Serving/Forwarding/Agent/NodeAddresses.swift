@@ -40,7 +40,7 @@ enum NodeAddresses {
     static func replaced(in body: [UInt8], for request: AgentRequest) -> [UInt8] {
         let route = request.route
         // No client looks for nodes in `fetch/all`, and parsing it would keep all others waiting.
-        guard route == .nodes || request.isNative && route != .fetchAll && body.span.contains(app)
+        guard route == .nodes || request.isNative && route != .fetchAll && namesApp(body.span)
         else { return body }
         do throws(Rejection) {
             let tree = try JSONTree.read(body.span, "the response")
@@ -48,6 +48,27 @@ enum NodeAddresses {
         } catch {
             return body
         }
+    }
+
+    private static let appBytes = Array(app.utf8)
+    /// By the byte under the name's end: how far the name can move on (Horspool's search).
+    private static let shifts = (0...UInt8.max).map { byte in
+        appBytes.count - 1 - (appBytes.dropLast().lastIndex(of: byte) ?? -1)
+    }
+
+    private static func namesApp(_ text: Span<UInt8>) -> Bool {
+        let (name, shifts) = (appBytes, shifts)
+        var end = name.count
+        while end <= text.count {
+            let last = text[end - 1]
+            if last == name[name.count - 1],
+                text.extracting(end - name.count..<end).holdsSame(as: name.span)
+            {
+                return true
+            }
+            end += shifts[Int(last)]
+        }
+        return false
     }
 
     /// `isList`: the tree is the response to `/discovery/nodes`.
@@ -72,16 +93,5 @@ enum NodeAddresses {
                 })
         default: return tree
         }
-    }
-}
-
-extension Span<UInt8> {
-    fileprivate func contains(_ word: String) -> Bool {
-        let word = Array(word.utf8)
-        guard let first = word.first, count >= word.count else { return false }
-        for start in 0...count - word.count where self[start] == first {
-            if (0..<word.count).allSatisfy({ self[start + $0] == word[$0] }) { return true }
-        }
-        return false
     }
 }

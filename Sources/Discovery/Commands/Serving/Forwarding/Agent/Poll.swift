@@ -12,6 +12,9 @@ struct Poll {
         let key: ListKey?
     }
 
+    /// Both are JSON.
+    private typealias Member = (name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)
+
     let apps: [App]
     /// Such a client replaces all its lists with each response, so it gets all or none.
     let isJoined: Bool
@@ -50,7 +53,9 @@ struct Poll {
             guard let list = isSingle ? outline["data"] : outline["data"]?[app.name],
                 list["base"] == nil, let version = list["latest_timestamp"]?.tree.integerIfAny
             else { return nil }
-            let members = list.members.filter { $0.name != "cursor" }.map { ($0.name, $0.bytes) }
+            let members = list.members.filter { !$0.has(name: "cursor") }.map {
+                ($0.name, $0.bytes)
+            }
             return (key, AgentResponse(body: Self.object(members)), version)
         }
     }
@@ -68,17 +73,18 @@ struct Poll {
 
     func response(from lists: ListCache, to request: AgentRequest, at now: Instant) -> AgentResponse
     {
-        var (members, oldest) = ([(String, ArraySlice<UInt8>)](), now)
+        var (members, oldest) = ([Member](), now)
         for app in apps where isJoined || isNews(app, lists) {
+            let name = ArraySlice(JSONTree.text(app.name).json.utf8)
             guard let key = app.key else {
-                members.append((app.name, NodeAddresses.madeUpApp(for: request)[...]))
+                members.append((name, NodeAddresses.madeUpApp(for: request)[...]))
                 continue
             }
             guard let list = lists[key], !list.response.body.isEmpty else { continue }
-            members.append((app.name, list.response.body[...]))
+            members.append((name, list.response.body[...]))
             oldest = min(oldest, list.confirmed)
         }
-        let data = isSingle ? Array(members[0].1) : Self.object(members)
+        let data = isSingle ? Array(members[0].value) : Self.object(members)
         return AgentResponse.native(0, data: data).aged(now - oldest)
     }
 
@@ -92,13 +98,16 @@ struct Poll {
         return !isEmpty && version(app, lists) > app.latest
     }
 
-    private static func object(_ members: [(String, ArraySlice<UInt8>)]) -> [UInt8] {
-        var bytes = Array("{".utf8)
+    private static func object(_ members: [Member]) -> [UInt8] {
+        var bytes = [UInt8(ascii: "{")]
+        bytes.reserveCapacity(members.reduce(2) { $0 + $1.name.count + $1.value.count + 2 })
         for (name, value) in members {
-            bytes += (bytes.count > 1 ? "," : "").utf8
-            bytes += (JSONTree.text(name).json + ":").utf8
+            if bytes.count > 1 { bytes.append(UInt8(ascii: ",")) }
+            bytes += name
+            bytes.append(UInt8(ascii: ":"))
             bytes += value
         }
-        return bytes + "}".utf8
+        bytes.append(UInt8(ascii: "}"))
+        return bytes
     }
 }

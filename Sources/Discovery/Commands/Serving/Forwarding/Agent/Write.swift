@@ -128,12 +128,13 @@ struct Write {
         earlier.kind != .check && isOfService(of: earlier) || sharesCheck(with: earlier)
     }
 
-    /// A Consul registration replaces no deregistration, because it would inherit the old checks.
+    /// No registration replaces a deregistration. A Consul service would inherit the old checks,
+    /// and the predecessor of a program with a lease would stay listed.
     func replaces(_ earlier: Write) -> Bool {
         switch (kind, earlier.kind) {
         case (.registration, .check), (.check, .check): sharesCheck(with: earlier)
-        case (.registration, .registration), (.deregistration, _), (.leaseRegistration, _),
-            (.leaseDeregistration, _):
+        case (.registration, .registration), (.leaseRegistration, .leaseRegistration),
+            (.deregistration, _), (.leaseDeregistration, _):
             isOfService(of: earlier)
         default: false
         }
