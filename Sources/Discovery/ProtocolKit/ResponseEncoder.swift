@@ -18,6 +18,12 @@ extension ResponseEncoder {
     package func fragment(of view: AppView) -> (any FragmentEncoder)? { nil }
 }
 
+/// An encoder whose response says whether ACLs have cut its list.
+package protocol TruncationReporter: ResponseEncoder {
+    /// `denied`: the apps that are missing from the catalog which the result will get.
+    func reporting(denied: @autoclosure () -> CatalogView) -> Self
+}
+
 /// Writes the bytes of one app, which responses about several apps then share.
 package protocol FragmentEncoder: Hashable, Sendable {
     func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage)

@@ -34,9 +34,9 @@ extension SideBySideTests {
                 GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
             case .evacuate: GuardedNode.outside == nil ? Caller.allCases : [.address, .node]
             case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders, .events, .registered,
-                .unchecked:
+                .unchecked, .drains:
                 [.token, .address, .certificate, .node]
-            case .fetchAll, .drains: [.token, .node]
+            case .fetchAll: [.token, .node]
             case .exchange: [.node]
             }
         }

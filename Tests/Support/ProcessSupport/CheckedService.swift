@@ -6,6 +6,8 @@ import TestSupport
 final class CheckedService {
     private final class Shared: Sendable {
         let response = Mutex<String?>(nil)
+        /// Responses to the requests for single paths.
+        let byPath = Mutex<[Substring: String]>([:])
         let requests = Mutex<[String]>([])
         let isEnded = Mutex(false)
     }
@@ -24,8 +26,11 @@ final class CheckedService {
                 guard unsafe poll(&entry, 1, 20) == 1 else { continue }
                 let client = TestSocket(accepted: LoopbackSocket.accept(listener))
                 guard let bytes = client.receiveSome() else { continue }
-                shared.requests.withLock { $0.append(String(decoding: bytes, as: UTF8.self)) }
-                guard let response = shared.response.withLock({ $0 }) else {
+                let request = String(decoding: bytes, as: UTF8.self)
+                shared.requests.withLock { $0.append(request) }
+                let path = request.drop { $0 != "/" }.prefix { $0 != " " && $0 != "?" }
+                let special = shared.byPath.withLock { $0[path] }
+                guard let response = special ?? shared.response.withLock({ $0 }) else {
                     unanswered.append(client)
                     continue
                 }
@@ -43,6 +48,12 @@ final class CheckedService {
 
     func answer(status: Int) {
         answer("HTTP/1.1 \(status) X\r\nContent-Length: 11\r\n\r\nsecret body")
+    }
+
+    /// Plays one route of a node.
+    func answer(_ path: Substring, json: String) {
+        let head = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: \(json.utf8.count)"
+        shared.byPath.withLock { $0[path] = "\(head)\r\n\r\n\(json)" }
     }
 
     /// Nil: connections stay open without a response.

@@ -58,7 +58,8 @@ struct ConsumersCommand: ClientCommand {
         } else {
             try CommandOutput.show((list.rows.isEmpty ? [none] : list.table.lines) + list.caveats)
         }
-        if list.isTruncated || !list.unheard.isEmpty { throw .unreachable("") }
+        try Coverage(isTruncated: list.isTruncated).require("consumers")
+        if !list.unheard.isEmpty { throw .unreachable("") }
     }
 }
 

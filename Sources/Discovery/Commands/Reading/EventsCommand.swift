@@ -102,7 +102,7 @@ struct EventsCommand: ClientCommand {
             let exempt = peers.filter { $0.isBilibili && $0.isReachable }.map(\.address)
             if !unheard.isSubset(of: exempt) { throw .unreachable("") }
         }
-        if pages[0].events.isEmpty, !format.json {
+        if pages.allSatisfy(\.events.isEmpty), !format.json {
             let time = DurationText.text(milliseconds: length ?? 0)
             CommandOutput.note("no such events in the last \(time)")
         }

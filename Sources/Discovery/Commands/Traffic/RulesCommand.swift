@@ -24,9 +24,10 @@ struct RulesCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let registry = try options.nodes.connect()
         let list = try options.read(at: registry)
-        let drains = try drains(of: list, at: registry)
+        let (drains, coverage) = try drains(of: list, at: registry)
         if options.format.json {
-            return try options.format.show(list.body.tree.adding(["drains": drains.tree]).sorted)
+            try options.format.show(list.body.tree.adding(["drains": drains.tree]).sorted)
+            return try coverage.require("drains")
         }
         let replaced = Set(list.body.rules.map(\.name))
         let files = list.body.files.map { file in
@@ -37,21 +38,21 @@ struct RulesCommand: ClientCommand {
             drains.map(Self.row(of:)) + list.body.maintenances.map(Self.row(of:))
             + list.body.rules.map(\.row) + files
         try list.show(rows)
+        try coverage.require("drains")
         if rows.isEmpty { CommandOutput.note("no drain or traffic rule is in force") }
     }
 
+    /// A node before release 1.6 ignores the app, and needs the right to read all apps.
     private func drains(of list: RuleList, at registry: RegistryConnection) throws(CommandFailure)
-        -> [API.Drain]
+        -> ([API.Drain], Coverage)
     {
-        let answer = try registry.ask(.drains)
-        if answer.code == -403 {
-            CommandOutput.note(
-                "drains are left out, because listing them needs the right to read all apps")
-            return []
-        }
-        return try answer.data([API.Drain].self).filter {
+        let answer = try registry.ask(
+            .drains, [("env", list.env ?? ""), ("appid", list.appID ?? "")])
+        if answer.code == -403 { return ([], .cut) }
+        let drains = try answer.data([API.Drain].self).filter {
             $0.key.env == list.env ?? $0.key.env && $0.key.appid == list.appID ?? $0.key.appid
         }
+        return (drains, .whole)
     }
 
     private static func row(of drain: API.Drain) -> [String] {

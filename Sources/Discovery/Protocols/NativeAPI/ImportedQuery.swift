@@ -5,9 +5,10 @@ internal import DiscoveryWire
 
 /// The instances of one source as their importer has written them, without drains and health, also
 /// the unlisted instances. They come from a catalog, so the caller needs no right to other apps.
-struct ImportedQuery: ResponseEncoder {
+struct ImportedQuery: TruncationReporter {
     fileprivate let source: ImportedList.Source
     fileprivate let isDigestOnly: Bool
+    fileprivate var isTruncated = false
 
     static var route: HTTPRoute {
         var route = HTTPRoute(
@@ -29,6 +30,17 @@ struct ImportedQuery: ResponseEncoder {
         }
         route.refusesUnknownToken = true
         return route
+    }
+
+    /// Importers ask for the digest every few seconds, so that request reads no denied app.
+    func reporting(denied: @autoclosure () -> CatalogView) -> ImportedQuery {
+        if isDigestOnly { return self }
+        let view = denied()
+        var query = self
+        query.isTruncated =
+            view.unlistedInstances.contains(where: source.owns)
+            || view.apps.contains { $0.instances.contains(where: source.owns) }
+        return query
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
@@ -54,7 +66,7 @@ struct ImportedQuery: ResponseEncoder {
                     }
                 }
             }
-            body.bytes.append("]}}")
+            body.bytes.append(isDigestOnly ? "]}}" : #"],"truncated":\#(isTruncated)}}"#)
             return ResponseHead(status: 200, contentType: ResponseHead.json, code: .outcome(0))
         }
     }
@@ -66,6 +78,10 @@ private struct ImportedList: MaterializedList {
         let name: [UInt8]
 
         var byteCount: Int { env.count + name.count }
+
+        func owns(_ instance: Instance) -> Bool {
+            instance.content.value(for: Imports.sourceKey) == name[...]
+        }
     }
 
     private let source: Source
@@ -92,7 +108,7 @@ private struct ImportedList: MaterializedList {
     }
 
     func own(_ instance: Instance?) -> Instance? {
-        instance?.content.value(for: Imports.sourceKey) == source.name[...] ? instance : nil
+        instance.map(source.owns) == true ? instance : nil
     }
 
     private static func names(of key: InstanceKey) -> [[UInt8]] {

@@ -33,6 +33,7 @@ package struct NativeProtocol: RegistryProtocol {
             case .status: StatusQuery.route(at: route.path, in: context)
             case .search: SearchQuery.route(in: context)
             case .imported: ImportedQuery.route
+            case .drains: DrainsQuery.route
             default: decoder.route(route, at: route.path)
             }
         }

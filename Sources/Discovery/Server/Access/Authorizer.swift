@@ -282,13 +282,16 @@ private struct CatalogFilter: ResponseEncoder {
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
-        var outcome = outcome
+        var (outcome, base) = (outcome, encoder.base)
         if case .catalog(let view) = outcome {
+            if let reporter = base as? any TruncationReporter {
+                base = reporter.reporting(denied: view.filter { !readable.allowsReading($0) })
+            }
             outcome = .catalog(view.filter(for: readable.hashValue, readable.allowsReading))
         } else if case .status(var facts) = outcome {
             facts.isReadable = { [readable] in readable.allowsReading($0) }
             outcome = .status(facts)
         }
-        return try encoder.base.encode(outcome, into: &body)
+        return try base.encode(outcome, into: &body)
     }
 }

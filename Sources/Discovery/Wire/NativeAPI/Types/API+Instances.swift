@@ -196,12 +196,16 @@ extension API {
         /// Hexadecimal; see `Imports.digest`.
         package var digest = ""
         package var instances: [ImportedInstance] = []
+        /// Whether the source has instances in apps that the caller may not write. Nil with
+        /// `digest_only`, and before release 1.6.
+        package var isTruncated: Bool?
 
         package init() {}
 
         package mutating func map(_ member: inout JSONMembers) {
             member("digest", &digest)
             member("instances", &instances)
+            member("truncated", &isTruncated, .sparse)
         }
     }
 
