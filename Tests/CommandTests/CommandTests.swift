@@ -204,7 +204,7 @@ import Testing
     }
 
     @Test func `check-config exits with 1 when something is wrong`() throws {
-        var command = try #require(
+        let command = try #require(
             DiscoveryCommand.parseAsRoot(["check-config", "no-such.toml"]) as? CheckConfigCommand)
         #expect(throws: ExitCode.failure) { try command.run() }
     }

@@ -1,10 +1,10 @@
 import DiscoveryCommandLine
+internal import DiscoveryCommands
 internal import DiscoveryServer
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery check-config FILE`: says what `serve` would say about a file, without starting.
-struct CheckConfigCommand: ParsableCommand {
+struct CheckConfigCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "check-config",
         abstract: "Check a configuration file without starting a node.",
@@ -24,19 +24,17 @@ struct CheckConfigCommand: ParsableCommand {
     @Flag(help: "Print JSON instead of text.")
     var json = false
 
-    mutating func run() throws {
-        do throws(ConfigurationProblems) {
-            let lines = try Server.check(file: file)
-            let tree = JSONTree.record(["ok": .boolean(true), "settings": .texts(lines)])
-            for line in json ? [tree.json] : lines + ["ok"] {
-                StandardStream.output.write(line: line)
-            }
+    func carryOut() throws(CommandFailure) {
+        let lines: [String]
+        do {
+            lines = try Server.check(file: file)
         } catch {
             let problems = error.description.split(separator: "\n").map(String.init)
             let tree = JSONTree.record(["ok": .boolean(false), "problems": .texts(problems)])
-            if json { StandardStream.output.write(line: tree.json) }
-            StandardStream.error.write(line: error.description)
-            throw ExitCode.failure
+            if json { try CommandOutput.write(line: tree.json) }
+            throw .nothing(error.description)
         }
+        let tree = JSONTree.record(["ok": .boolean(true), "settings": .texts(lines)])
+        for line in json ? [tree.json] : lines + ["ok"] { try CommandOutput.write(line: line) }
     }
 }

@@ -144,7 +144,7 @@ extension SideBySideTests {
             #expect(try polledWeights(node) == [125, 1_000, 1_000, 112])
             let file = folder.path(of: "backup")
             let backup = ["backup", file, "--admin", "127.0.0.1:\(node.adminPort)"]
-            #expect(try Command.run(backup).code == 0)
+            #expect(try Command.run(backup).output.contains("2 traffic rules"))
             let restore = ["restore", file, "--store", folder.path(of: "copy")]
             #expect(try Command.run(restore).code == 0)
             node = try start("copy")

@@ -15,6 +15,9 @@ extension SideBySideTests {
         private var file: String { folder.path(of: "back up?mode=memory#%41.db") }
         private var store: String { folder.path(of: "store") }
 
+        /// The exit code at a node in its first lease. The file is written all the same.
+        private static let mayLackRecords: Int32 = 3
+
         init() throws { folder = try TemporaryFolder() }
 
         private func backUp(
@@ -82,7 +85,7 @@ extension SideBySideTests {
             }
             #expect(eventually(within: 60) { steps.load(ordering: .relaxed) > 600 })
             for _ in 0..<3 {
-                #expect(try backUp(node).code == 0)
+                #expect(try backUp(node).code == Self.mayLackRecords)
                 let rows = try StoreFile.read(file).contents.stored?.rows ?? []
                 func numbers(alive: Bool) -> [Int] {
                     rows.filter { ($0.record?.state != nil) == alive }.compactMap {
@@ -134,7 +137,7 @@ extension SideBySideTests {
             #expect(try node.register("h1").code == 0)
             try node.drain("h1")
             let ended = try backUp(node)
-            #expect(ended.code == 0 && ended.errors.contains("not read its store"))
+            #expect(ended.code == 3 && ended.errors.contains("not read its store"))
             #expect(ended.lines.first?.contains("1 instance, 1 drain,") == true)
         }
 
@@ -142,7 +145,7 @@ extension SideBySideTests {
             let source = try NodeProcess()
             #expect(try source.register("h1").code == 0)
             try source.drain("h1")
-            #expect(try backUp(source).code == 0)
+            #expect(try backUp(source).code == Self.mayLackRecords)
             let stored = try #require(try StoreFile.read(file).contents.stored)
             #expect(try Backup.write(stored, to: file) == nil, "the drain is known")
 
@@ -156,7 +159,7 @@ extension SideBySideTests {
         @Test func `a file that is no whole backup changes nothing`() throws {
             let node = try NodeProcess(flags: ["--store", store])
             for host in 0..<200 { #expect(try node.register("h\(host)").code == 0) }
-            #expect(try backUp(node).code == 0)
+            #expect(try backUp(node).code == Self.mayLackRecords)
             #expect(node.stop() == .exited(0))
             let whole = try Data(contentsOf: URL(filePath: file))
             let wrong = folder.url.appending(path: "wrong.db")
@@ -173,7 +176,7 @@ extension SideBySideTests {
 
         @Test(.enabled(if: geteuid() == 0))
         func `what root restores belongs to the owner of the folder`() throws {
-            #expect(try backUp(try NodeProcess()).code == 0)
+            #expect(try backUp(try NodeProcess()).code == Self.mayLackRecords)
             try FileManager.default.createDirectory(
                 atPath: store, withIntermediateDirectories: false,
                 attributes: [.ownerAccountID: 4711])

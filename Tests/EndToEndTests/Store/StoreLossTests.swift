@@ -55,7 +55,7 @@ extension SideBySideTests {
             }
             var node = try start(settings)
             #expect(try node.register("h1", permanent).code == 0)
-            #expect(try backUp(node).code == 0 && node.stop() == .exited(0))
+            #expect(try eventually { try backUp(node).code == 0 } && node.stop() == .exited(0))
             try files.removeItem(atPath: store + "/registry.db")
             if let zeros { try Data(count: zeros).write(to: URL(filePath: store + "/registry.db")) }
             for _ in 0..<2 {
@@ -126,7 +126,7 @@ extension SideBySideTests {
                 return try Command.run(["backup", folder.path(of: "backup.db"), "--admin", admin])
             }
             let first = try NodeProcess()
-            #expect(try first.register("h1", permanent).code == 0 && backUp(first).code == 0)
+            #expect(try first.register("h1", permanent).code == 0 && backUp(first).code == 3)
             let empty = try NodeProcess("[registry]\nlease_seconds = 1\n")
             #expect(try eventually { try backUp(empty).errors.contains("which is kept as") })
             #expect(try files.contentsOfDirectory(atPath: folder.path).count == 2)

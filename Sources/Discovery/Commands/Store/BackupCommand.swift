@@ -17,13 +17,14 @@ struct BackupCommand: ClientCommand {
 
             A node may lack records if it started empty less than a lease ago, or cannot read its \
             store, or has lost it. The command copies such a node only if no other node responds, \
-            and then never replaces an existing file.
+            never replaces an existing file with that copy, and exits with 3.
 
             EXAMPLE
               $ discovery backup registry-backup.db
 
             EXIT CODES
-              0 done   3 no node gives a copy   4 the file cannot be written   64 wrong usage
+              0 done   3 no node gives a complete copy   4 the file cannot be written
+              64 wrong usage
             """)
 
     @Argument(help: ArgumentHelp("File to write.", valueName: "file"))
@@ -53,19 +54,24 @@ struct BackupCommand: ClientCommand {
         let node = SavedNode(admin: address, caller)
         if let warning = node.warning { CommandOutput.note(warning) }
         let kept: String?
+        let earlier = FileOwnership(of: file)
         do { kept = try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
+        if earlier?.give(to: file) == false {
+            throw .broken("\(file) is replaced, but its owner or group could not be kept")
+        }
         if let kept {
-            StandardStream.error.write(
-                line:
-                    "warning: the node lacks permanent instances, drains or traffic rules of the "
-                    + "earlier backup, which is kept as \(kept)"
-            )
+            CommandOutput.note(
+                "warning: the node lacks permanent instances, drains or traffic rules of the "
+                    + "earlier backup, which is kept as \(kept)")
         }
         if format.json {
-            return try format.show(stored.counts.adding(["file": .text(file), "node": node.tree]))
+            try format.show(stored.counts.adding(["file": .text(file), "node": node.tree]))
+        } else {
+            CommandOutput.note("saved from \(node.title)")
+            try CommandOutput.write(line: "\(file): \(stored.summary)")
         }
-        CommandOutput.note("saved from \(node.title)")
-        try CommandOutput.write(line: "\(file): \(stored.summary)")
+        // The cause has been printed with the choice of the node.
+        if stored.missing > 0 { throw .unreachable("") }
     }
 
     private func snapshot(from caller: RegistryConnection) throws(CommandFailure)

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+package import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
 
@@ -18,25 +18,22 @@ package enum CommandOutput {
     }
 
     /// The text and a line feed. Throws if not all of it could be written.
-    package static func write(line: String) throws(CommandFailure) {
+    package static func write(line: String, to stream: StandardStream = .output)
+        throws(CommandFailure)
+    {
         var rest = Array((line + "\n").utf8)[...]
-        while !rest.isEmpty {
-            let written = unsafe rest.withUnsafeBytes { bytes in
-                unsafe Glibc.write(STDOUT_FILENO, bytes.baseAddress, bytes.count)
-            }
-            if written >= 0 {
-                rest = rest.dropFirst(written)
-                continue
-            }
+        while true {
+            rest = writeAll(rest, to: stream.rawValue)
+            if rest.isEmpty { return }
             switch errno {
-            case EINTR: continue
             case EAGAIN:
-                var out = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
+                var out = pollfd(fd: stream.rawValue, events: Int16(POLLOUT), revents: 0)
                 _ = unsafe poll(&out, 1, -1)
             // The reader has gone. The command ends without a message, as if SIGPIPE had ended it.
             case EPIPE: throw .ended(brokenPipe)
             default:
-                throw .broken("cannot write to the standard output: \(TextFileError.lastOfSystem)")
+                throw .broken(
+                    "cannot write to the standard \(stream): \(TextFileError.lastOfSystem)")
             }
         }
     }

@@ -24,15 +24,16 @@ struct OutputFile {
         }
     }
 
-    /// Replaces the file by renaming, so that readers see the old text or the new one. Owner and
-    /// mode stay. A mount of its own, or a file in a read-only folder, is overwritten instead: then
-    /// this returns false.
+    /// Replaces the file by renaming, so that readers see the old text or the new one. Owner, group
+    /// and mode stay. A mount of its own, a file in a read-only folder, and a file whose owner a
+    /// new file cannot get are overwritten instead: then this returns false.
     func write(_ text: String) -> Result<Bool, TextFileError> {
         let code = Self.replace(path, text)
         if code == 0 { return .success(true) }
         errno = code
-        guard [EBUSY, EROFS, EACCES].contains(code) else { return .failure(.lastOfSystem) }
-        let refusal = TextFileError.lastOfSystem
+        guard [EBUSY, EROFS, EACCES, EPERM].contains(code) else { return .failure(.lastOfSystem) }
+        let refusal: TextFileError =
+            code == EPERM ? .system("its owner or group cannot be kept") : .lastOfSystem
         let file = unsafe open(path, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return .failure(refusal) }
         defer { close(file) }
@@ -81,27 +82,14 @@ struct OutputFile {
         let file = unsafe open(aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         guard file >= 0 else { return errno }
         defer { close(file) }
-        var before = stat()
-        if unsafe stat(path, &before) == 0 {
-            fchown(file, before.st_uid, before.st_gid)
-            fchmod(file, before.st_mode & 0o7777)
-        }
-        if write(text, to: file), unsafe rename(aside, path) == 0 { return 0 }
-        let failure = errno
+        let keepsOwner = FileOwnership(of: path)?.give(to: file) ?? true
+        if keepsOwner, write(text, to: file), unsafe rename(aside, path) == 0 { return 0 }
+        let failure = keepsOwner ? errno : EPERM
         unsafe unlink(aside)
         return failure
     }
 
     private static func write(_ text: String, to file: Int32) -> Bool {
-        var rest = Array(text.utf8)[...]
-        while !rest.isEmpty {
-            let count = unsafe rest.withUnsafeBytes { bytes in
-                unsafe Glibc.write(file, bytes.baseAddress, bytes.count)
-            }
-            if count < 0, errno == EINTR { continue }
-            if count <= 0 { return false }
-            rest = rest.dropFirst(count)
-        }
-        return fsync(file) == 0
+        writeAll(Array(text.utf8)[...], to: file).isEmpty && fsync(file) == 0
     }
 }

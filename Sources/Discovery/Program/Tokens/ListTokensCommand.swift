@@ -9,8 +9,8 @@ struct ListTokensCommand: ClientCommand {
         commandName: "list",
         abstract: "List the tokens of an ACL file, with their rights.",
         discussion: """
-            Use this command to find a token that you want to revoke. The newest token of a name \
-            comes first. A token's ID is the first eight digits of its SHA-256 hash.
+            Use this command to find a token that you want to revoke. The tokens of a name are in \
+            the order of the file. A token's ID is the first eight digits of its SHA-256 hash.
 
             EXAMPLE
               $ discovery token list --file auth.toml

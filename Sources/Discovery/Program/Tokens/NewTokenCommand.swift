@@ -3,6 +3,7 @@ internal import DiscoveryCommands
 internal import DiscoveryServer
 internal import DiscoveryShared
 internal import DiscoveryWire
+import Glibc
 
 /// `discovery token new NAME`: makes a token for clients.
 struct NewTokenCommand: ClientCommand {
@@ -75,13 +76,29 @@ struct NewTokenCommand: ClientCommand {
         } else {
             for warning in made.warnings { CommandOutput.note("warning: \(warning)") }
         }
+        // The command has to outlive a reader that has gone, to take the token out again.
+        signal(SIGPIPE, SIG_IGN)
+        do {
+            try show(made)
+        } catch {
+            // `revoke --old` would keep this token, which nobody has.
+            guard let file else { throw error }
+            try TokenCommand.edit(file) { added throws(ConfigurationProblems) in
+                try added.revoking(.id(made.id), of: name).file
+            }
+            throw error
+        }
+    }
+
+    private func show(_ made: NewToken) throws(CommandFailure) {
         if json {
             let tree = JSONTree.record([
                 "name": .text(name), "token": .text(made.token), "lines": .text(made.lines),
             ])
-            return StandardStream.output.write(line: tree.json)
+            return try CommandOutput.write(line: tree.json)
         }
-        StandardStream.error.write(line: "the token of \(name), shown only now:\n\(made.token)")
-        if file == nil { StandardStream.output.write(line: made.lines) }
+        try CommandOutput.write(
+            line: "the token of \(name), shown only now:\n\(made.token)", to: .error)
+        if file == nil { try CommandOutput.write(line: made.lines) }
     }
 }

@@ -13,9 +13,13 @@ struct RevokeTokenCommand: ClientCommand {
             rights, so discovery token new NAME gives it another token. Copy the file to every \
             node afterwards.
 
+            The file has no dates, so --old keeps the first token of the list. discovery token new \
+            --file puts a new token there. If you edit the list in another way, give an ID instead.
+
             EXAMPLE
               $ discovery token revoke shop-team --old --file auth.toml
               revoked the token 9f86d081 of shop-team in auth.toml
+              the token 60303ae2 of shop-team stays valid
             """)
 
     @Argument(help: ArgumentHelp("Name of the team or program.", valueName: "name"))
@@ -27,7 +31,7 @@ struct RevokeTokenCommand: ClientCommand {
             valueName: "id"))
     var id: String?
 
-    @Flag(help: "Revoke all tokens of the name but the newest.")
+    @Flag(help: "Revoke all tokens of the name but the first in the file.")
     var old = false
 
     @Flag(help: "Revoke all tokens of the name.")
@@ -36,7 +40,7 @@ struct RevokeTokenCommand: ClientCommand {
     @Option(help: ArgumentHelp("ACL file to change.", valueName: "path"))
     var file: String
 
-    @Flag(help: "Print the revoked IDs as JSON.")
+    @Flag(help: "Print the revoked and the kept IDs as JSON.")
     var json = false
 
     func validate() throws {
@@ -52,13 +56,15 @@ struct RevokeTokenCommand: ClientCommand {
         _ = try TokenCommand.explaining { () throws(ConfigurationProblems) in
             try ACLFile(path: file)
         }
-        var ids: [String] = []
+        var (ids, kept) = ([String](), [String]())
         try TokenCommand.edit(file) { before throws(ConfigurationProblems) in
             let revoked = try before.revoking(choice, of: name)
-            ids = revoked.ids
+            (ids, kept) = (revoked.ids, revoked.kept)
             return revoked.file
         }
         for id in ids { CommandOutput.note("revoked the token \(id) of \(name) in \(file)") }
-        if json { try CommandOutput.write(line: JSONTree.record(["revoked": .texts(ids)]).json) }
+        for id in kept { CommandOutput.note("the token \(id) of \(name) stays valid") }
+        let tree = JSONTree.record(["revoked": .texts(ids), "kept": .texts(kept)])
+        if json { try CommandOutput.write(line: tree.json) }
     }
 }

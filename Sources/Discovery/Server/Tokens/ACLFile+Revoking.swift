@@ -11,7 +11,7 @@ extension ACLFile {
     /// The table stays, because removing a file's last `read` key would open every app. Throws if
     /// the choice names no token.
     package func revoking(_ choice: Choice, of name: String) throws(ConfigurationProblems)
-        -> (file: ACLFile, ids: [String])
+        -> (file: ACLFile, ids: [String], kept: [String])
     {
         guard let principal = principals.named(name) else {
             throw refusal("there is no table [\(name)]: discovery token list shows the names")
@@ -21,7 +21,7 @@ extension ACLFile {
         guard let edited = rewritten(as: revoked.reduce(text, Self.removing)),
             edited.principals.named(name)?.tokens == kept
         else { throw unusualLayout(of: principal.name) }
-        return (edited, revoked.map(\.id))
+        return (edited, revoked.map(\.id), kept.map(\.id))
     }
 
     private func tokens(of principal: Principals.Principal, _ choice: Choice)

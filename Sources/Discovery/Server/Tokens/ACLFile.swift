@@ -27,7 +27,7 @@ package struct ACLFile {
         try self.init(path: path, text: try ConfigurationFile.text(path: path))
     }
 
-    /// The newest token of a principal comes first.
+    /// In the order of the file, where `adding` puts a new token first.
     package var entries: [Entry] {
         principals.all.flatMap { principal in
             principal.tokens.map {

@@ -34,6 +34,9 @@ package struct NewToken {
         principal = try ACLFile(path: "discovery token new", text: lines).principals.all[0]
     }
 
+    /// As `discovery token list` shows it.
+    package var id: String { principal.tokens[0].id }
+
     /// What `lines` can take from others, in a file that the command has not seen.
     package var warnings: [String] {
         Principals([principal]).rightsTaken(since: Principals([])).map {
