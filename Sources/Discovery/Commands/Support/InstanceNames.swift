@@ -8,6 +8,7 @@ struct InstanceNames {
     private let given: String
     private var registered: [Place] = []
     private var remembered: [Place] = []
+    private var isReadable = true
     /// Nil: any zone.
     var zone: String?
 
@@ -28,7 +29,9 @@ struct InstanceNames {
                 let story = try registry.askIfServed(.why, fields)?.data(API.Story.self)
                 remembered += story?.events.map { ($0.zone, $0.hostname) } ?? []
             }
-        } catch .refused {}
+        } catch .refused {
+            isReadable = false
+        }
     }
 
     private func names(among places: [Place], in zone: String?) -> Set<String> {
@@ -45,6 +48,8 @@ struct InstanceNames {
     }
 
     var isRegistered: Bool { !matches(among: registered, in: zone).isEmpty }
+    /// False also if the caller may not read the app.
+    var isAbsent: Bool { isReadable && !isRegistered }
     var isKnown: Bool { !matches.isEmpty }
 
     /// The zones in which a registered instance has the name.

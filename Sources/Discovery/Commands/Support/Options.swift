@@ -244,7 +244,7 @@ struct InstanceOptions: ParsableArguments {
     /// another zone, unless the usual zone has or remembers an instance of that name: a repeated
     /// deregistration must not go on to a namesake. `missing`: the message if there is none.
     func existing(at registry: RegistryConnection) throws(CommandFailure)
-        -> (key: API.Key, missing: String)
+        -> (key: API.Key, missing: String, isAbsent: Bool)
     {
         var key = API.Key()
         key.zone = try zone.value(at: registry)
@@ -265,7 +265,7 @@ struct InstanceOptions: ParsableArguments {
             }
         }
         (key.env, key.appid, key.hostname) = (name.env, name.appid, try names.hostname)
-        return (key, "no such instance; check its name, --zone and --env\(hint)")
+        return (key, "no such instance; check its name, --zone and --env\(hint)", names.isAbsent)
     }
 }
 

@@ -27,11 +27,11 @@ struct DrainOptions: ParsableArguments {
     var hostname: String { host.hostname ?? "" }
 
     func fields(at registry: RegistryConnection) throws(CommandFailure) -> (
-        fields: Fields, hint: String
+        fields: Fields, names: InstanceNames
     ) {
         let app = try env.app(app.appID, at: registry)
         let names = try InstanceNames(hostname, of: app, zone: zone, at: registry)
-        return (app.fields + [("hostname", try names.hostname), ("zone", zone ?? "")], names.hint)
+        return (app.fields + [("hostname", try names.hostname), ("zone", zone ?? "")], names)
     }
 }
 
@@ -39,12 +39,14 @@ struct DrainOptions: ParsableArguments {
 struct DrainCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain",
-        abstract: "Keep an instance out of traffic for a while.",
+        abstract: "Keep one instance out of traffic for a while.",
         discussion: """
-            Use this command before you work on a machine. Consumers do not see the instance until \
-            the drain expires or you run discovery undrain. The drain lasts even if the program \
-            restarts or registers again. It survives a restart of the nodes if they restart one at \
-            a time, or if they have a store.
+            Use this command before you work on one instance. To take all instances of a machine \
+            out of traffic, use discovery evacuate --machine instead.
+
+            Consumers do not see the instance until the drain expires or you run discovery \
+            undrain. The drain lasts even if the program restarts or registers again. It survives \
+            a restart of the nodes if they restart one at a time, or if they have a store.
 
             The command says which nodes have told their consumers. Wait 5 s before you stop the \
             program, because some clients call once more.
@@ -66,7 +68,7 @@ struct DrainCommand: ClientCommand {
             "How long, like 30m or 2d, or until which date. At most a week.", valueName: "time"))
     var end: MomentArgument
 
-    @Option(help: ArgumentHelp("The reason, shown by discovery drains.", valueName: "text"))
+    @Option(help: ArgumentHelp("The reason, shown by discovery rules.", valueName: "text"))
     var reason: String
 
     @Flag(help: "Drain the instance even if no other instance of its app takes traffic.")
@@ -86,11 +88,11 @@ struct DrainCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let (named, hint) = try instance.fields(at: registry)
+        let (named, names) = try instance.fields(at: registry)
         let own = [("seconds", end.ahead.seconds), ("reason", reason), ("force", "\(force)")]
         let answer = try registry.ask(.drain, named + own)
-        if answer.code == -400, answer.message.contains("is not registered") {
-            throw .nothing(answer.message + hint)
+        if answer.code == -400, instance.zone == nil, names.isAbsent {
+            throw .nothing(answer.message + names.hint)
         }
         let report = try answer.data(API.DrainReport.self)
         if format.json { return try format.show(answer.rawData) }
@@ -135,7 +137,7 @@ struct UndrainCommand: ClientCommand {
     private func undrain() throws(CommandFailure) {
         let registry = try nodes.connect()
         let answer = try registry.ask(.undrain, try instance.fields(at: registry).fields)
-            .checked("\(instance.hostname) is not drained; see discovery drains")
+            .checked("\(instance.hostname) is not drained; see discovery rules")
         if format.json { return try format.show(answer.rawData) }
         let report = try answer.data(API.DrainReport.self)
         try CommandOutput.show(

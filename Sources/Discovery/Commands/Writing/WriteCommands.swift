@@ -177,15 +177,13 @@ struct SetCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let (key, missing) = try instance.existing(at: registry)
+        let (key, missing, isAbsent) = try instance.existing(at: registry)
         var fields = key.fields
         if let status { fields.append(("status", status.value)) }
         if !meta.isEmpty { fields.append(("metadata", Pair.json(meta))) }
         let answer = try registry.ask(.set, fields)
         // Nodes refuse a `set` as a whole if they do not know one of its instances.
-        if answer.code == -400, answer.message.hasSuffix("is not registered in this zone") {
-            throw .nothing(missing)
-        }
+        if answer.code == -400, isAbsent { throw .nothing(missing) }
         try format.confirm(try answer.checked(missing), "updated \(key.title)")
         if meta.contains(where: { $0.key == "weight" }) {
             MissingWeights.warn(about: API.AppName(env: key.env, appid: key.appid), at: registry)
@@ -221,7 +219,7 @@ struct CancelCommand: ClientCommand {
 
     private func cancel() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let (key, missing) = try instance.existing(at: registry)
+        let (key, missing, _) = try instance.existing(at: registry)
         let answer = try registry.ask(.cancel, key.fields).checked(missing)
         try format.confirm(answer, "deregistered \(key.title)")
     }
