@@ -7,6 +7,9 @@ import Testing
 @testable import DiscoveryCommands
 
 @Suite struct ReleasedCommandTests {
+    /// These mistakes used to print a help, and to end with 0.
+    private static let mistakenForHelp = ["help x", "help x split", "fetch -xh", "serve -host a"]
+
     @Test func `every released command line is understood`() throws {
         for words in try Released.rows("commands.txt") {
             #expect(throws: Never.self, "\(words.joined(separator: " "))") {
@@ -23,6 +26,7 @@ import Testing
             // `--version` beside other words used to end a command that had not run with 0.
             let isFalseSuccess =
                 row[0] == "version" && row.dropFirst(3).contains { $0 != "--version" }
+                || Self.mistakenForHelp.contains(row.dropFirst(2).joined(separator: " "))
             let expected = [isFalseSuccess ? "exit-64" : row[0], row[1]]
             #expect([outcome(of: parsed), "\(parsed.warnings.count)"] == expected, "\(row)")
         }

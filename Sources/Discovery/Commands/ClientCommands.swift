@@ -2,35 +2,44 @@ package import DiscoveryCommandLine
 
 /// The commands that need no server in their own process, as `discovery --help` lists them.
 package enum ClientCommands {
-    package static let reload: any ParsableCommand.Type = ReloadCommand.self
-    package static let forward: any ParsableCommand.Type = ForwardCommand.self
+    /// Those that belong beside `serve`.
+    package static let forNodes: [any ParsableCommand.Type] = [
+        ReloadCommand.self, UpgradeCheckCommand.self,
+    ]
 
     package static let groups = [
         CommandGroup(
-            name: "Reading",
+            name: "Look",
             subcommands: [
-                StatusCommand.self, AppsCommand.self, FetchCommand.self, WatchCommand.self,
-                WaitCommand.self,
-                BalanceCommand.self,
-                WhyCommand.self, EventsCommand.self, ConsumersCommand.self, NodesCommand.self,
-                TopCommand.self, UpgradeCheckCommand.self,
-                DrainsCommand.self, DiffCommand.self, ExportCommand.self, XDSBootstrapCommand.self,
+                StatusCommand.self, AppsCommand.self, FetchCommand.self, WhyCommand.self,
+                WaitCommand.self, EventsCommand.self, ConsumersCommand.self, BalanceCommand.self,
+                TopCommand.self, DiffCommand.self,
             ]),
         CommandGroup(
-            name: "Writing",
+            name: "Register",
+            subcommands: [RegisterCommand.self, SetCommand.self, CancelCommand.self]),
+        CommandGroup(
+            name: "Steer traffic",
             subcommands: [
-                RunCommand.self, RegisterCommand.self, SetCommand.self, CancelCommand.self,
-                DrainCommand.self, UndrainCommand.self, ImportCommand.self, KubernetesCommand.self,
-                MirrorCommand.self,
+                RulesCommand.self, DrainCommand.self, UndrainCommand.self, EvacuateCommand.self,
+                SplitCommand.self, WarmUpCommand.self, ScheduleCommand.self,
             ]),
         CommandGroup(
-            name: "Traffic",
+            name: "Run beside a program",
             subcommands: [
-                RulesCommand.self, ScheduleCommand.self, SplitCommand.self, WarmUpCommand.self,
-                EvacuateCommand.self,
+                RunCommand.self, WatchCommand.self, ForwardCommand.self, XDSBootstrapCommand.self,
             ]),
         CommandGroup(
-            name: "Store",
+            name: "Import",
+            subcommands: [
+                MirrorCommand.self, KubernetesCommand.self, ImportCommand.self, ExportCommand.self,
+            ]),
+        CommandGroup(
+            name: "Back up",
             subcommands: [BackupCommand.self, RestoreCommand.self, DowngradeStoreCommand.self]),
+        CommandGroup(
+            name: "Covered by rules and status",
+            subcommands: [DrainsCommand.self, NodesCommand.self],
+            isListed: false),
     ]
 }

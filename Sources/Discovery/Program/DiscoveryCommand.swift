@@ -9,10 +9,10 @@ struct DiscoveryCommand: ParsableCommand {
         commandName: "discovery",
         abstract: "A service registry: services find each other by name.",
         discussion: """
-            The HTTP API, the configuration file and the cluster protocol are the same as in \
-            bilibili/discovery. bilibili's clients and nodes work with this program unchanged. \
-            This program also serves the clients of Consul and Eureka, DNS, Envoy, gRPC and \
-            Prometheus, and imports the pods of Kubernetes.
+            Programs register their addresses, and their consumers get the instances that are \
+            serving. The registry speaks its own HTTP API, and also serves the clients of Consul \
+            and Eureka, DNS, Envoy, gRPC and Prometheus. It works with the clients and nodes of \
+            bilibili/discovery too.
 
             TRY IT: run each command in its own terminal
               $ discovery serve
@@ -20,16 +20,18 @@ struct DiscoveryCommand: ParsableCommand {
               $ discovery register demo.hello --addr http://10.0.0.1:8080
             """,
         version: "discovery \(Version.number)",
-        subcommands: [
-            ServeCommand.self, CheckConfigCommand.self, ClientCommands.reload, TokenCommand.self,
-            ClientCommands.forward,
-        ],
-        groupedSubcommands: ClientCommands.groups, aliases: Aliases.flags,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Run a node",
+                subcommands: [ServeCommand.self, CheckConfigCommand.self, TokenCommand.self]
+                    + ClientCommands.forNodes)
+        ] + ClientCommands.groups,
+        aliases: Aliases.flags,
         hints: [
             "deregister": "cancel", "unregister": "cancel", "remove": "cancel", "delete": "cancel",
             "update": "set", "list": "apps", "services": "apps", "instances": "fetch",
             "search": "fetch", "get": "fetch", "history": "events", "problems": "status",
-            "health": "status", "members": "nodes", "start": "serve", "agent": "serve",
+            "health": "status", "members": "status", "start": "serve", "agent": "serve",
             "rollback": "split update", "version": "--version",
         ])
 }

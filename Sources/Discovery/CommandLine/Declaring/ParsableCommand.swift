@@ -54,9 +54,12 @@ package struct CommandConfiguration: Sendable {
 package struct CommandGroup: Sendable {
     let name: String?
     let subcommands: [any ParsableCommand.Type]
+    /// False for commands that work, but that the help leaves out because others cover them.
+    let isListed: Bool
 
-    package init(name: String?, subcommands: [any ParsableCommand.Type]) {
+    package init(name: String?, subcommands: [any ParsableCommand.Type], isListed: Bool = true) {
         self.name = name
         self.subcommands = subcommands
+        self.isListed = isListed
     }
 }

@@ -35,8 +35,8 @@ struct HelpPage {
             table("ARGUMENTS", arguments.map { ($0.label, $0.explanation) }),
             table("OPTIONS", options.map { ($0.label, $0.explanation) }),
         ]
-        for group in configuration.groups {
-            let heading = group.name.map { "\($0.uppercased()) SUBCOMMANDS" } ?? "SUBCOMMANDS"
+        for group in configuration.groups where group.isListed || showsHidden {
+            let heading = group.name?.uppercased() ?? "SUBCOMMANDS"
             let commands = group.subcommands.map { $0.configuration }
             sections.append(table(heading, commands.map { ($0.commandName, $0.abstract) }))
         }

@@ -36,9 +36,21 @@ struct Parser {
                 throw ValidationError.missing(parameter)
             }
         }
-        if let help = command as? HelpCommand { throw Request.helpAbout(help.subcommands) }
+        if let help = command as? HelpCommand {
+            try checkTopic(help.subcommands.first)
+            throw Request.helpAbout(help.subcommands)
+        }
         try command.validateWithGroups()
         return command
+    }
+
+    private func checkTopic(_ topic: String?) throws(ValidationError) {
+        let commands = node.root.children.map(\.name)
+        guard let topic, !commands.contains(topic) else { return }
+        if let meant = node.root.configuration.hints[topic] {
+            throw .unknown(topic, meaning: meant)
+        }
+        throw .unexpected(topic, commands: commands)
     }
 
     private func checkRepetitions(in words: Words, of parameters: [Parameter]) throws {
@@ -75,7 +87,8 @@ struct Parser {
         options: [OptionWord], values: ArraySlice<String>, firstWord: String?
     ) throws(ValidationError) {
         let word = values.first == firstWord ? firstWord : options.first?.name
-        if let word, let meant = node.type.configuration.hints[word] {
+        let hints = node.type.configuration.hints
+        if let word, let meant = hints[word] ?? hints["-" + word] {
             throw .unknown(word, meaning: meant)
         }
         // Behind a mistyped subcommand, every option is unknown.

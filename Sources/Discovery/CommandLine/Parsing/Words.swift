@@ -17,11 +17,8 @@ struct OptionWord {
     /// In every release, `--name=` means `--name`. An empty value needs a word of its own.
     var value: String? { attached == "" ? nil : attached }
 
-    /// Whether the word is `--help`, or a group of short flags that has `-h`.
-    var asksForHelp: Bool {
-        if name.hasPrefix("--") { return name == "--help" }
-        return attached == nil ? name.contains("h") : name == "-h"
-    }
+    /// Any other word with one dash is a mistyped option, and must not end a script's step with 0.
+    var asksForHelp: Bool { ["-h", "-help", "--help"].contains(name) }
 }
 
 /// The words of one command, sorted by their roles. No value is interpreted yet.

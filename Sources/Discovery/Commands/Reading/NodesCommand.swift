@@ -7,12 +7,11 @@ struct NodesCommand: ClientCommand {
         commandName: "nodes",
         abstract: "Show the nodes of a zone.",
         discussion: """
-            Use this command to check whether a node reaches the peers of its zone. To see \
-            the nodes of all zones, fetch the app infra.discovery.
+            Use this command to check whether a node reaches the peers of its zone. discovery \
+            status shows the nodes of all zones.
 
             EXAMPLE
               $ discovery nodes --server 10.0.0.1:7171
-              $ discovery fetch infra.discovery --env prod
 
             \(CommandFailure.exitCodes)
             """)
