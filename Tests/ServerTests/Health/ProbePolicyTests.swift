@@ -63,6 +63,7 @@ import Testing
             ("http://localhost/", [192, 0, 2, 7], "", nil),
             ("http://name.example/", [192, 0, 2, 7], "", nil),
             ("http://192.0.2.8/", [192, 0, 2, 7], "", "checks.allow must have 192.0.2.8"),
+            ("http://192.0.2.8/", [192, 0, 2, 7], "", "httpServer.trusted_proxies"),
             ("tcp://192.0.2.7:1", [], "", "checks.allow must have 192.0.2.7"),
             ("http://192.0.2.8/", [], "192.0.2.0/24", nil),
             ("tcp://127.0.0.1:1", [127, 0, 0, 1], "", nil),

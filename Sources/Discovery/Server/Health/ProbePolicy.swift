@@ -55,7 +55,8 @@ struct ProbePolicy: Sendable {
             "checks.allow must have \(host), because this node does not know where the "
                 + "registration came from"
         case .foreign:
-            "checks.allow must have \(host), because the registration did not come from there"
+            "checks.allow must have \(host), because the registration did not come from there; "
+                + "if it came through a proxy, list the proxy in httpServer.trusted_proxies instead"
         }
     }
 
