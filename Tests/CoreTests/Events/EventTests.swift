@@ -22,7 +22,7 @@ struct EventTests {
         #expect(report.events[0].origin == Array("d1".utf8))
         #expect(report.events[2].text == Array("version: 2".utf8))
         #expect(report.rows.isEmpty)
-        #expect(node.why("h2")?.rows.map(\.status) == [.up])
+        #expect(node.why("h2")?.rows.map(\.instance.status) == [.up])
         #expect(kinds(node.why("")).count == 5)
     }
 

@@ -46,7 +46,7 @@ extension SideBySideTests {
             let row = "document.querySelector('[aria-label=Instances] tbody tr')"
             #expect(try browser.value("\(row).getBoundingClientRect().bottom < 600") == "true")
             #expect(try browser.value("\(row).innerText").contains("http://10.0.0.1:80"))
-            let bands = "[...document.querySelectorAll('.traffic rect')]"
+            let bands = "[...document.querySelectorAll('[data-key=subsets] rect')]"
             #expect(
                 try browser.value("\(bands).map((band) => band.getAttribute('width'))") == "90,10")
             try open("apps", of: node, in: browser, until: "demo.app split")

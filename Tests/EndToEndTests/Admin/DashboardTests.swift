@@ -49,7 +49,7 @@ extension SideBySideTests {
             let evacuation = "zone=sh003&seconds=600&reason=power"
             #expect(try node.post("/discovery/evacuate", evacuation).code == 0)
             let browser = try Browser()
-            let cause = "25 % to sh002 by an operator's schedule\n"
+            let cause = "25 % to sh002\nby an operator's schedule\n"
             for (page, words) in [("", "1 instance out"), ("apps/demo.app", cause)] {
                 try browser.open(address(node, page))
                 #expect(try eventually { try browser.text.contains(words) }, "\(page)")
@@ -59,8 +59,8 @@ extension SideBySideTests {
                 #expect(text.contains(/power\s+127\.0\.0\.1\s+.*\d:\d\d/), "\(text)")
             }
             let text = try browser.text
-            #expect(text.contains("50 % to sh002 by the evacuation of zone sh003"))
-            #expect(text.contains(/h1 evacuated\s+none\s+evacuation of zone sh003/), "\(text)")
+            #expect(text.contains("50 % to sh002\nby the evacuation of zone sh003"))
+            #expect(text.contains(/h1 evacuated\s+none\s+the evacuation of zone sh003/), "\(text)")
             #expect(text.contains("75 % from sh001, 50 % from sh003"))
             #expect(try browser.takeLog() == [])
         }
@@ -87,7 +87,7 @@ extension SideBySideTests {
             for (page, words) in [
                 ("", "dev/demo.app fails open"), ("apps", "fails open"),
                 ("apps/demo.app", "0 instances of 4 serving. 4 unreachable"),
-                ("apps/demo.app?open=sh001+h2", "unreachable: it times out"),
+                ("apps/demo.app?open=sh001+h2", "unreachable: ttl of 2s has run out"),
             ] {
                 try browser.open(address(node, page))
                 #expect(try eventually { try browser.text.contains(words) }, "\(page)")

@@ -1,6 +1,8 @@
+import DiscoveryWire
 import TestSupport
 import Testing
 
+@testable import DiscoveryDashboard
 @testable import ProcessSupport
 
 extension SideBySideTests {
@@ -52,7 +54,7 @@ extension SideBySideTests {
                 }
             }
 
-            private func write(_ route: String, _ form: String) throws {
+            func write(_ route: String, _ form: String) throws {
                 let token = ["Discovery-Token: \(GuardedNode.clusterToken)"]
                 let reply = try node.post("/discovery/\(route)", form, token)
                 try #require(reply.code == 0, "\(reply.text)")
@@ -105,6 +107,47 @@ extension SideBySideTests {
                 let consumers = try site.page("/ui/consumers?env=dev&appid=demo.app", as: token)
                 #expect(consumers.text.contains("web-1") == (count == 1))
                 #expect(consumers.text.contains(#""caller":"demo.web""#))
+            }
+        }
+
+        @Test func `the authors of drains and rules are only for the app's team`() throws {
+            let site = try Site()
+            try site.write("drain", Form.key("h1") + "&seconds=600&reason=disk&force=true")
+            try site.write("warm-up", "env=dev&appid=demo.app&seconds=60")
+            for (token, isTeam) in [("dev", false), (GuardedNode.token, true)] {
+                let page = try site.page("/ui/apps?app=demo.app", as: token).json
+                let overview = try site.page("/ui/overview", as: token).json["steering"]
+                let header = ["Discovery-Token: \(token)"]
+                let own = try site.node.get("/discovery/drains?env=dev&appid=demo.app", header)
+                #expect(try own.json["data"][0]["author"].string.isEmpty != isTeam)
+                let listed = try (overview["drains"].list + overview["orders"].list).filter {
+                    try $0.has("appid") && $0["appid"].string == "demo.app"
+                }
+                #expect(listed.count == 2)
+                for action in try listed + [page["instances"][0]["drain"]] {
+                    #expect(try action.has("author") == isTeam && action.has("reason"))
+                }
+            }
+        }
+
+        @Test func `a field that is not allowed is left out, at any depth`() throws {
+            let text = #"{"new":1,"id":{"new":2},"instances":[{"host":"h","new":3}]}"#
+            let page = try JSONTree.read(text.utf8.span, "the page")
+            let shown = ViewerPolicy.cut(page, readsAllApps: true) { _ in true }
+            #expect(shown.json == #"{"id":{},"instances":[{"host":"h"}]}"#)
+        }
+
+        /// Fails for a new field until `ViewerPolicy` or this test decides on it.
+        @Test func `a viewer of all apps lacks only the authors and the actions`() throws {
+            let site = try Site()
+            try site.write("drain", Form.key("h1") + "&seconds=600&reason=disk&force=true")
+            func names(_ path: String, as token: String) throws -> Set<Substring> {
+                Set(try site.page(path, as: token).text.matches(of: /"(\w+)":/).map(\.1))
+            }
+            for page in ["overview", "apps", "apps?app=demo.app", "apps?app=secret.pay", "nodes"] {
+                let lacking = try names("/ui/\(page)", as: GuardedNode.clusterToken)
+                    .subtracting(try names("/ui/\(page)", as: GuardedNode.token))
+                #expect(lacking.subtracting(["author"]) == ["hasActions"], "\(page)")
             }
         }
 

@@ -158,8 +158,9 @@ extension SideBySideTests {
             silent.answer(nil)
             try #require(try eventually(within: 60) { try node.hostnames() == ["well"] })
 
+            let lines = try Command.run(["export"], node).output
             try folder.write(
-                "lines", try run("export", node).replacing(#""region":"""#, with: #""region":"x""#))
+                "lines", lines.replacing(#""region":"""#, with: #""region":"x""#))
             #expect(
                 try run("import --update \(folder.path(of: "lines"))", node).contains(
                     "registered 0 instances; updated 2"))

@@ -34,8 +34,8 @@ extension SideBySideTests {
             let fetched = try Command.run(["fetch", "demo.app", "--env", "dev"], node)
             #expect(
                 fetched.lines == [
-                    "APP       ZONE   HOSTNAME  STATUS  WEIGHT  VERSION  ADDRS",
-                    "demo.app  sh001  h1        up      20      v1       http://h:80",
+                    "APP       ZONE   HOSTNAME  STATE    WEIGHT  VERSION  ADDRS",
+                    "demo.app  sh001  h1        serving  20      v1       http://h:80",
                 ])
             #expect(
                 try Command.run(["set", "--status", "waiting", "--meta", "a=b=c"] + key, node).code
@@ -98,9 +98,9 @@ extension SideBySideTests {
             try register(node, "h2", ["--status", "waiting"])
             #expect(
                 try Command.run(["apps"], node).lines == [
-                    "APP              ENV  UP  OUT  ZONES",
-                    "demo.app         dev  1   1    sh001",
-                    "infra.discovery  dev  1   0    sh001",
+                    "APP              ENV  SERVING  OTHER  ZONES",
+                    "demo.app         dev  1        1      sh001",
+                    "infra.discovery  dev  1        0      sh001",
                 ])
             let json = try JSON(Array(try Command.run(["apps", "--json"], node).output.utf8))
             #expect(try json[0]["waiting"].int == 1)

@@ -51,7 +51,7 @@ extension SideBySideTests {
             #expect(try eventually { try run("fetch --state failing").code == 0 })
             #expect(try run("wait demo.app --app-version 2 --timeout 0").code == 0)
             let late = try run("wait demo.app --app-version 2 --healthy 2 --timeout 0.3s")
-            #expect(late.code == 1 && late.errors.contains("version 2: 1, wanted: 2"))
+            #expect(late.code == 1 && late.errors.contains("2: 0 serving, 1 excluded, wanted: 2"))
             #expect(late.errors.contains("starting in sh001 is waiting"), "\(late.errors)")
             #expect(late.errors.contains(/broken in sh001 is failing: .*refuses/), "\(late.errors)")
         }
@@ -199,7 +199,7 @@ extension SideBySideTests {
             let ended = try Command.run(
                 ["backup", files.path(of: "saved"), "--admin", "127.0.0.1:\(node.adminPort)"],
                 paused)
-            #expect(ended.code == 0)
+            #expect(ended.output.hasPrefix(files.path(of: "saved")))
             #expect(ended.errors.contains("warning: cannot confirm that node1 ("))
         }
 

@@ -48,8 +48,8 @@ extension SideBySideTests {
             let rule = "env=dev&appid=demo.app&callers=sh002&shares=sh001=1"
             #expect(try node.post("/discovery/schedule", rule).code == 0)
             #expect(
-                try run(["why", "demo.app", "h2"], node).output.contains("but gets no requests"))
-            #expect(try run(["why", "demo.app", "h1"], node).output.contains("and takes traffic"))
+                try run(["why", "demo.app", "h2"], node).output.contains("but it gets no requests"))
+            #expect(try run(["why", "demo.app", "h1"], node).output.contains("h1 is serving."))
         }
 
         @Test func `watch says that it takes no pattern`() throws {

@@ -27,7 +27,7 @@ extension SideBySideTests {
             let instance = ["demo.app", "--hostname", "h1"]
             try run(["register"] + instance + ["--addr", "http://h:80"], node)
             #expect(
-                try why(["demo.app", "h1"], node).output.contains("h1 is registered and takes"))
+                try why(["demo.app", "h1"], node).output.contains("h1 is serving."))
             try run(["cancel"] + instance, node)
             #expect(node.stop() == .exited(0))
             node = try start()
@@ -49,7 +49,7 @@ extension SideBySideTests {
             let told = try why(["demo.app", "h1"], node)
             #expect(told.lines.count == 5)
             #expect(told.output.contains("  sh002  deregistered by 127.0.0.1"))
-            #expect(told.output.contains("In sh001: h1 is registered and takes traffic."))
+            #expect(told.output.contains("In sh001: h1 is serving."))
             #expect(told.output.contains("In sh002: h1 is gone because 127.0.0.1 deregistered it"))
         }
 

@@ -36,11 +36,11 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_apps_failing_open") == 0)
             let fetched = try run(["fetch", "demo.app", "--status", "all"], node)
             try #require(fetched.lines.count == 3)
-            #expect(fetched.lines[0].contains("LIVENESS") && fetched.errors.isEmpty)
+            #expect(fetched.lines[0].contains("CAUSE") && fetched.errors.isEmpty)
             #expect(fetched.lines[1].contains("  unreachable  "))
-            #expect(fetched.lines[2].contains("  healthy  "))
+            #expect(fetched.lines[2].contains("  serving  "))
             let told = try run(["why", "demo.app", "dead"], node).output
-            #expect(told.contains("Its liveness is unreachable.") && !told.contains("fails open"))
+            #expect(told.contains("dead is unreachable since") && !told.contains("fails open"))
         }
 
         @Test func `an app whose machines all time out fails open, until they are back`() throws {
@@ -56,6 +56,7 @@ extension SideBySideTests {
             #expect(fetched.code == 0 && fetched.errors.hasPrefix("demo.app fails open"))
             #expect(fetched.lines.filter { $0.contains("  unreachable  ") }.count == 4)
             #expect(try run(["why", "demo.app"], node).output.contains("demo.app fails open"))
+            #expect(try run(["apps"], node).output.contains(/demo.app +dev +0 +4\b/))
             #expect(
                 try eventually(within: 30) {
                     for number in 2...5 { _ = try node.renew("h\(number)") }
@@ -87,7 +88,7 @@ extension SideBySideTests {
             #expect(try unhealthy.list.count == 1 && unhealthy[0]["liveness"].string == "unknown")
             #expect(try run(["fetch", "demo.app"], node).output.contains("  unknown"))
             let told = try run(["why", "demo.app", "h1"], node).output
-            #expect(told.contains("Its liveness is unknown"))
+            #expect(told.contains("h1 is unknown, but stays listed"))
             #expect(try node.renew("h1").code == 0)
             #expect(try eventually { try node.instances("unknown") == 0 })
             withExtendedLifetime(closed) {}

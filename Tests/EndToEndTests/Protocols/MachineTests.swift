@@ -32,7 +32,7 @@ extension SideBySideTests {
             #expect(try node.hostnames("web") == ["web@127.0.0.12"])
             let why = try Command.run(["why", "web", "web", "--env", "dev"], node)
             #expect(
-                why.output.contains("web@127.0.0.12 is in maintenance, and takes no traffic: disk.")
+                why.output.contains("is waiting, and takes no traffic: it is in maintenance: disk.")
             )
             #expect(
                 try node.agent("service/deregister/web").status == 200
@@ -139,7 +139,7 @@ extension SideBySideTests {
             }
             let body = #"{"Name":"db","ID":"primary"}"#
             try node.agent("service/register", body, source: 2)
-            #expect(try run("why", "db", "primary").output.contains("permanent and takes traffic"))
+            #expect(try run("why", "db", "primary").output.contains(" is serving."))
             #expect(try run("why", "db", "primery").errors.contains("did you mean primary?"))
             #expect(try run("cancel", "db", "primery").errors.contains("did you mean primary?"))
             #expect(

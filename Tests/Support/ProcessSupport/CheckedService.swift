@@ -50,9 +50,10 @@ final class CheckedService {
         answer("HTTP/1.1 \(status) X\r\nContent-Length: 11\r\n\r\nsecret body")
     }
 
-    /// Plays one route of a node.
-    func answer(_ path: Substring, json: String) {
-        let head = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: \(json.utf8.count)"
+    /// Plays one route of a node, or of another registry.
+    func answer(_ path: Substring, json: String, headers: [String] = []) {
+        let lines = ["HTTP/1.1 200 OK", "Connection: close", "Content-Length: \(json.utf8.count)"]
+        let head = (lines + headers).joined(separator: "\r\n")
         shared.byPath.withLock { $0[path] = "\(head)\r\n\r\n\(json)" }
     }
 

@@ -8,9 +8,9 @@ struct AppsCommand: ClientCommand {
         abstract: "List the apps of the registry.",
         discussion: """
             Use this command to see what is registered. Each line shows how many instances of an \
-            app are up, how many are out of traffic, and in which zones they are. discovery fetch \
-            APPID --status all says why an instance is out. The app \
-            infra.discovery is the registry itself.
+            app are serving, how many are in other states, and in which zones they are. discovery \
+            fetch APPID --status all shows the states. The app infra.discovery is the \
+            registry itself.
 
             EXAMPLE
               $ discovery apps
@@ -46,13 +46,28 @@ struct AppsCommand: ClientCommand {
         if format.json { try format.show(.list(sorted.map { Self.json($0.key, $0.value) })) }
         if sorted.isEmpty { throw .nothing("no app is registered") }
         if format.json { return }
-        var table = TextTable("APP", "ENV", "UP", "OUT", "ZONES")
+        let doubtful = try listedButNotServing(at: registry)
+        var table = TextTable("APP", "ENV", "SERVING", "OTHER", "ZONES")
         for (place, app) in sorted {
+            let serving = max(0, app.up - doubtful[place, default: 0])
             table.add(
-                place[0], place[1], "\(app.up)", "\(app.waiting)",
+                place[0], place[1], "\(serving)", "\(app.up + app.waiting - serving)",
                 app.zones.sorted().joined(separator: " "))
         }
         try table.show()
+    }
+
+    /// How many instances of each app have status 1 although they are unknown or unreachable.
+    private func listedButNotServing(at registry: RegistryConnection) throws(CommandFailure)
+        -> [[String]: Int]
+    {
+        let fields = [("env", "any"), ("all_envs", "true"), ("state", "unknown,unreachable")]
+        guard let answer = try registry.askIfServed(.search, fields), answer.code == 0 else {
+            return [:]
+        }
+        let listed = try answer.data(JSONMap<API.App>.self).values.flatMap(\.instances).filter(
+            \.isUp)
+        return Dictionary(listed.map { ([$0.key.appid, $0.key.env], 1) }, uniquingKeysWith: +)
     }
 
     private static func json(_ place: [String], _ app: App) -> JSONTree {

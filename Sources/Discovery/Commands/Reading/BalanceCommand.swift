@@ -1,4 +1,5 @@
 internal import DiscoveryCommandLine
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -41,7 +42,7 @@ struct BalanceCommand: ClientCommand {
         if format.json { return try format.show(answer.rawData) }
         let balance = try answer.data(API.Balance.self)
         if balance.targets.isEmpty {
-            try StateTally.explainMissing([app.appid], env: app.env, at: registry).tell()
+            try StateCounts.explainMissing([app.appid], env: app.env, at: registry).tell()
         }
         var table = TextTable("ZONE", "HOSTNAME", "WEIGHT", "SHARE", "ADDRS")
         for row in balance.targets {

@@ -98,9 +98,7 @@ struct EventsCommand: ClientCommand {
         }
         if case let unheard = Set(pages.flatMap(\.unheard)), !unheard.isEmpty {
             // A bilibili node has no events.
-            let peers = try registry.askIfServed(.status)?.data(API.Status.self).nodes ?? []
-            let exempt = peers.filter { $0.isBilibili && $0.isReachable }.map(\.address)
-            if !unheard.isSubset(of: exempt) { throw .unreachable("") }
+            if !unheard.isSubset(of: registry.bilibiliNodes()) { throw .unreachable("") }
         }
         if pages.allSatisfy(\.events.isEmpty), !format.json {
             let time = DurationText.text(milliseconds: length ?? 0)

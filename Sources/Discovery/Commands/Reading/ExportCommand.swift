@@ -28,6 +28,12 @@ struct ExportCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect(seconds: HeldInstances.seconds)
+        if let answer = try registry.askIfServed(.status), answer.code == 0,
+            try answer.data(API.Status.self).isFilling
+        {
+            CommandOutput.note(
+                "warning: \(answer.node) has just started empty, and may still lack instances")
+        }
         // Nodes before 1.3 ignore the format, so their drains and marks are taken out here.
         var drained: [[String]: Int] = [:]
         if let answer = try registry.askIfServed(.drains), answer.code == 0 {

@@ -8,14 +8,13 @@ struct FetchCommand: ClientCommand {
         commandName: "fetch",
         abstract: "Show the instances of apps.",
         discussion: """
-            Use this command to see where an app can be reached. Each line shows the status, \
+            Use this command to see where an app can be reached. Each line shows the state, \
             weight, version and addresses of an instance. Instances that take no traffic are shown \
-            only with --status waiting or --status all. Their status names the cause: failing, \
-            unreachable, drained, evacuated, excluded (by a split), or waiting (set by a client).
+            only with --status waiting or --status all.
 
-            If an instance is not healthy, the column LIVENESS says which instances are failing, \
-            unreachable or unknown. If an instance is critical or has a warning, the column \
-            HEALTH has the reason. A line on the standard error names each app that fails open.
+            The state is serving, or else failing, unreachable, drained, evacuated, excluded (by a \
+            split), waiting (not ready) or unknown. The column CAUSE explains these states, and \
+            shows warnings. A line on the standard error names each app that fails open.
 
             A search looks at all apps of the env, unless you name some.
 
@@ -59,7 +58,7 @@ struct FetchCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    /// Also takes the name of a state, which the column STATUS shows too.
+    /// Also takes the name of a state, which the column STATE shows too.
     struct Status: ExpressibleByArgument {
         let name: String
 
@@ -128,7 +127,7 @@ struct FetchCommand: ClientCommand {
         let missing = appIDs.filter { !found.contains($0) }
         if missing.isEmpty { return }
         if status?.name ?? "up" == "up" {
-            throw try StateTally.explainMissing(missing, env: env, zone: zone, at: registry)
+            throw try StateCounts.explainMissing(missing, env: env, zone: zone, at: registry)
         }
         let kind = status?.name == "waiting" ? " that take no traffic" : ""
         throw .nothing("no instances of \(missing.joined(separator: ", ")) in env \(env)\(kind)")

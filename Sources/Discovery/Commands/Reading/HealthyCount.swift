@@ -43,7 +43,15 @@ struct HealthyCount {
             return nil
         }
         let state = isExcluded ? (isAlive ? InstanceState.waiting : .unknown).name : standing.state
-        return instance.metadata[Health.markKey].map { "\(state): \($0)" } ?? state
+        let cause = InstanceTable.cause(of: instance, standing)
+        return cause.isEmpty ? state : "\(state): \(cause)"
+    }
+
+    /// Such as "2 serving, 1 excluded".
+    var text: String {
+        let excluded = healthy.count { !$0.isUp }
+        return "\(healthy.count - excluded) serving"
+            + (excluded > 0 ? ", \(excluded) excluded" : "")
     }
 
     var explanation: [String] {

@@ -6,7 +6,9 @@ struct InstanceStory {
     let hostname: String?
     private var story: API.Story
     /// The states of the app's instances, if no hostname is given.
-    var states: StateTally?
+    var states: StateCounts?
+    /// The zones without a node, in which no consumer from a zone with nodes calls the instance.
+    var remoteZones: Set<String> = []
 
     init(_ story: API.Story, hostname: String?) { (self.story, self.hostname) = (story, hostname) }
 
@@ -49,8 +51,7 @@ struct InstanceStory {
                 part(in: zone).sentence.map { "In \(zone): \($0)" }
             }.joined(separator: "\n")
         }
-        guard let state = presence(hostname) ?? absence(hostname) else { return nil }
-        let now = state + liveness
+        guard let now = presence(hostname) ?? absence(hostname) else { return nil }
         let moves = events.count { $0.kind == .moved }
         if moves < 2 { return now }
         return now
@@ -58,72 +59,49 @@ struct InstanceStory {
             + "this hostname."
     }
 
-    /// Empty if the instance is not registered, or if the node is older than release 1.3.
-    private var liveness: String {
-        guard let name = story.instances.first?.liveness else { return "" }
-        if name != "unknown" { return " Its liveness is \(name)." }
-        return " Its liveness is unknown: no node can tell whether it is alive, so it counts for "
-            + "no traffic decision."
-    }
-
     /// Nil if the instance is not registered.
     private func presence(_ hostname: String) -> String? {
         guard let instance = story.instances.first else { return nil }
-        let silent = instance.silentMilliseconds / 1000
-        if instance.isSuperseded {
-            return
-                "\(hostname) is an unlisted copy, because its provider has its own registration, "
-                + "or a newer copy. If the provider has gone back to the mirrored registry, "
-                + "deregister its own registration."
-        }
-        if let finding = instance.critical {
-            let state = instance.state ?? "critical"
-            return "\(hostname) is \(state) since \(finding.time), and takes no traffic: "
-                + "\(finding.text)."
-                + (instance.isUnlisted
-                    ? " It is left out of all lists until it answers again." : "")
-        }
-        if instance.isDrained {
-            let reason = events.last { $0.kind == .drained }?.text
-            return "\(hostname) is drained: it is kept out of traffic on purpose"
-                + (reason.map { ": \($0)." } ?? ".") + " discovery drains shows until when."
-        }
-        if let order = instance.evacuation {
-            return "\(hostname) is evacuated: the \(order) keeps it out of traffic."
-        }
-        if let rule = instance.split {
-            return "\(hostname) is excluded: the \(rule) gives it 0 % of the requests."
-        }
-        if let reason = instance.maintenance {
-            return "\(hostname) is in maintenance, and takes no traffic: \(reason)."
-        }
-        if let status = instance.override, status != "UP" {
-            return "\(hostname) takes no traffic: an operator has set its status to \(status)."
-        }
-        if let record = instance.machine {
-            return "\(hostname) takes no traffic: its machine is in maintenance or fails a check. "
-                + "discovery why discovery.machines \(record) has more."
-        }
-        if instance.isOverdue {
-            return "\(hostname) has not renewed for \(silent) s, "
-                + (story.isSelfPreserving
-                    ? "but is kept: too many instances stopped renewing at the same time."
-                    : "and will be evicted soon.")
-        }
-        if instance.status != 1 {
-            return "\(hostname) is registered, but takes no traffic: its status is waiting."
-        }
-        if !instance.hasShare {
-            return "\(hostname) is listed, but gets no requests: the schedule gives zone "
-                + "\(instance.zone) a share of 0 from every known zone."
-        }
-        let state = instance.isPermanent ? "permanent" : "registered"
-        if let finding = instance.warning {
-            return "\(hostname) is \(state) and takes traffic, with a warning since "
-                + "\(finding.time): \(finding.text)."
-        }
-        return "\(hostname) is \(state) and takes traffic."
-            + (instance.checker.map { " \($0) checks it." } ?? "")
+        let since = instance.critical.map { " since \(LocalTime.text($0.since))" } ?? ""
+        let state = "\(hostname) is \(instance.stateName)\(since)"
+        let drain = events.last { $0.kind == .drained }?.text
+        let causes = instance.causes(drain: drain).joined(separator: "; ")
+        let idle = instance.idleCause(isCalledFromNodeZones: !remoteZones.contains(instance.zone))
+        let verdict =
+            if !instance.isListed {
+                "\(state), and takes no traffic: \(causes)."
+            } else if !causes.isEmpty {
+                "\(state), but stays listed: \(causes)."
+            } else {
+                state + (idle.map { ", but \($0)." } ?? ".")
+            }
+        return ([verdict] + remarks(on: instance).compactMap(\.self)).joined(separator: " ")
+    }
+
+    private func remarks(on instance: API.Presence) -> [String?] {
+        let fate =
+            story.isSelfPreserving
+            ? "but is kept: too many instances miss their heartbeats" : "and will be evicted soon"
+        let overdue =
+            "It has sent no heartbeat for \(instance.silentMilliseconds / 1000) s, \(fate)."
+        let checking =
+            instance.checks?.isEmpty == true
+            ? "It is not checked." : instance.checker.map { "\($0) checks it." }
+        let warning = instance.causes().isEmpty ? instance.warning : nil
+        let unlisted =
+            instance.isSuperseded
+            ? "If the provider has gone back to the mirrored registry, deregister its own "
+                + "registration."
+            : "It is left out of all lists until it answers again."
+        return [
+            instance.isUnlisted ? unlisted : nil,
+            instance.isDrained ? "discovery rules shows until when." : nil,
+            instance.machine.map { "discovery why discovery.machines \($0) has more." },
+            warning.map {
+                "It has a warning since \(LocalTime.text($0.since)): \($0.text)."
+            },
+            instance.isOverdue ? overdue : nil, instance.isListed ? checking : nil,
+        ]
     }
 
     private func absence(_ hostname: String) -> String? {
@@ -145,9 +123,4 @@ struct InstanceStory {
         default: return "\(hostname) is not registered because it was refused: \(last.text)."
         }
     }
-}
-
-extension API.Finding {
-    fileprivate var time: String { LocalTime.text(since) }
-    fileprivate var text: String { "\(reason), seen by \(node)" }
 }

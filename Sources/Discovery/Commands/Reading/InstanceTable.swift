@@ -13,25 +13,28 @@ struct InstanceTable {
 
     /// Prints nothing, not even a head, if there are no instances.
     func show() throws(CommandFailure) {
-        let hasLiveness = rows.contains { $0.standing.liveness != Liveness.healthy.name }
-        let hasHealth = rows.contains { $0.instance.metadata[Health.markKey] != nil }
+        let causes = rows.map(Self.cause)
+        let hasCauses = causes.contains { !$0.isEmpty }
         var table = TextTable(
-            ["APP", "ZONE", "HOSTNAME", "STATUS", "WEIGHT", "VERSION", "ADDRS"]
-                + (hasLiveness ? ["LIVENESS"] : []) + (hasHealth ? ["HEALTH"] : []))
-        for (instance, standing) in rows {
-            var cells = [
-                instance.key.appid, instance.key.zone, instance.key.hostname,
-                instance.isUp ? "up" : standing.state, instance.metadata["weight"]?.orDash ?? "-",
-                instance.version.orDash, instance.addrs.joined(separator: " "),
+            ["APP", "ZONE", "HOSTNAME", "STATE", "WEIGHT", "VERSION", "ADDRS"]
+                + (hasCauses ? ["CAUSE"] : []))
+        for ((instance, standing), cause) in zip(rows, causes) {
+            let cells = [
+                instance.key.appid, instance.key.zone, instance.key.hostname, standing.state,
+                instance.metadata["weight"]?.orDash ?? "-", instance.version.orDash,
+                instance.addrs.joined(separator: " "),
             ]
-            if hasLiveness { cells.append(standing.liveness) }
-            if hasHealth { cells.append(instance.metadata[Health.markKey]?.orDash ?? "-") }
-            table.add(cells)
+            table.add(cells + (hasCauses ? [cause.orDash] : []))
         }
         if !rows.isEmpty { try table.show() }
         for appID in Set(rows.filter(\.standing.isFailingOpen).map(\.standing.appid)).sorted() {
             CommandOutput.note(InstanceStory.failingOpen(appID))
         }
+    }
+
+    /// The mark has the warning of a serving instance, and all that an earlier release explains.
+    static func cause(of instance: API.Instance, _ standing: API.Standing) -> String {
+        standing.explanation ?? instance.metadata[Health.markKey] ?? ""
     }
 
     /// Gives each instance in the tree its `state` and its `liveness`.

@@ -7,7 +7,7 @@ import Glibc
 struct WaitCommand: ClientCommand {
     static let configuration = CommandConfiguration(
         commandName: "wait",
-        abstract: "Wait until an app has enough healthy instances.",
+        abstract: "Wait until an app has enough serving instances.",
         discussion: """
             Use this command between the steps of a deployment. An instance counts if it is \
             serving, or if only a split of 0 % keeps it from that. The checks of a new instance \
@@ -24,7 +24,7 @@ struct WaitCommand: ClientCommand {
 
     @OptionGroup var app: AppOptions
 
-    @Option(help: ArgumentHelp("How many instances must be healthy.", valueName: "count"))
+    @Option(help: ArgumentHelp("How many instances must count.", valueName: "count"))
     var healthy = 1
 
     @Option(help: ArgumentHelp("Count only instances of this version.", valueName: "version"))
@@ -99,7 +99,7 @@ struct WaitCommand: ClientCommand {
 
     private func finish(_ count: HealthyCount) throws(CommandFailure) {
         let name = app.appID + (appVersion.map { " with version \($0)" } ?? "")
-        let summary = "healthy instances of \(name): \(count.healthy.count), wanted: \(healthy)"
+        let summary = "instances of \(name): \(count.text), wanted: \(healthy)"
         if format.json { try format.show(count.tree) }
         guard count.healthy.count < healthy else {
             if !format.json { try CommandOutput.show([summary]) }

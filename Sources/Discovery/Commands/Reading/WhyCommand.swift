@@ -1,4 +1,5 @@
 internal import DiscoveryCommandLine
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
@@ -11,7 +12,7 @@ struct WhyCommand: ClientCommand {
         discussion: """
             Use this command when an instance has vanished, or does not get traffic. It asks all \
             nodes what they remember, prints each event with its time, and ends with the \
-            instance's current state and liveness. Without a hostname it shows the events of all \
+            instance's current state and its cause. Without a hostname it shows the events of all \
             instances of the app.
 
             Each node remembers the latest 50,000 events. After a restart it remembers them only \
@@ -61,8 +62,10 @@ struct WhyCommand: ClientCommand {
                 continue
             }
             if hostname == nil {
-                story.states = try StateTally.all(of: [app.appid], env: app.env, at: registry)[
+                story.states = try StateCounts.all(of: [app.appid], env: app.env, at: registry)[
                     app.appid]
+            } else if !format.json {
+                story.remoteZones = try remoteZones(of: data.instances, app, at: registry)
             }
             if let sentence = story.sentence, !format.json {
                 try CommandOutput.show(
@@ -81,5 +84,21 @@ struct WhyCommand: ClientCommand {
                 "no node remembers \(name) in env \(app.env): it has never registered, or "
                     + "that was long ago\(names?.hint ?? "")")
         }
+    }
+
+    /// Finds a mistyped zone: it has no node, and no consumer in a zone with nodes calls it.
+    private func remoteZones(
+        of instances: [API.Presence], _ app: API.AppName, at registry: RegistryConnection
+    ) throws(CommandFailure) -> Set<String> {
+        let nodes = try registry.ask(.nodes, [("all_zones", "true")]).data([API.Node].self)
+        let nodeZones = Set(nodes.map(\.zone))
+        var remote = Set(instances.filter(\.isListed).map(\.zone)).subtracting(nodeZones)
+        for zone in nodeZones where !remote.isEmpty {
+            let answer = try registry.ask(.balance, app.fields + [("zone", zone)])
+            if answer.code == 0 {
+                remote.subtract(try answer.data(API.Balance.self).targets.map(\.zone))
+            }
+        }
+        return remote
     }
 }

@@ -37,7 +37,13 @@ struct OrderOptions: ParsableArguments {
             .compactMap { name, value in value.map { (name, $0) } }
         let answer = try registry.ask(route, all).checked(nothing)
         if format.json { return try format.show(answer.rawData) }
-        let report = try answer.data(API.RuleReport.self)
+        var report = try answer.data(API.RuleReport.self)
+        // bilibili nodes follow a split that only excludes, unless an earlier release undoes that.
+        if !report.unable.isEmpty, report.rule.onlyExcludes,
+            Set(report.unable).isSubset(of: registry.bilibiliNodes())
+        {
+            report.unable = []
+        }
         try CommandOutput.show(
             report.lines + (dryRun ? [] : report.delivery.lines(isStored: report.isStored)))
         try CommandOutput.show(ConsumerAdvice.lines(for: report, at: registry))

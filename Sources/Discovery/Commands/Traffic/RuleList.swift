@@ -46,6 +46,7 @@ struct RuleList {
     let env: String?
     let appID: String?
     var body: API.Rules
+    private var maySpillElsewhere = false
 
     /// An evacuation has no env, and concerns all.
     init(_ all: API.Rules, env: String?, appID: String?) {
@@ -54,17 +55,23 @@ struct RuleList {
         body.rules.removeAll { $0.env ?? env != env }
         body.files.removeAll { $0.app.env != env }
         body.maintenances.removeAll { $0.env != env }
-        // Each warning names its app as ENV/APP, before the first colon.
-        body.warnings.removeAll {
-            $0.firstRange(of: " of \(env)/")?.lowerBound != $0.firstRange(of: " of ")?.lowerBound
+        // An earlier release does not say which app a warning is about, so all its warnings stay.
+        if !all.warnedApps.isEmpty {
+            body.warnings = zip(all.warnings, all.warnedApps).filter { $1.env == env }.map(\.0)
+            body.warnedApps.removeAll { $0.env != env }
         }
+        // A node joins the spilling zones of all envs, and only a rule makes requests spill over.
+        let envs = Set(all.rules.filter { $0.spillOver ?? 0 > 0 }.map(\.env))
+        if !envs.contains(env) { body.spilling = [] }
+        maySpillElsewhere = envs.count > 1
     }
 
     func show(_ rows: [[String]]) throws(CommandFailure) {
         var table = TextTable("RULE", "EFFECT", "UNTIL", "BY", "REASON")
         for row in rows { table.add(row) }
         let zones = body.spilling.joined(separator: ", ")
-        let spilling = zones.isEmpty ? [] : ["requests spill over from \(zones)"]
+        let place = maySpillElsewhere ? ", in this env or in another" : ""
+        let spilling = zones.isEmpty ? [] : ["requests spill over from \(zones)\(place)"]
         try CommandOutput.show(
             (rows.isEmpty ? [] : table.lines) + spilling + body.warnings.map { "warning: \($0)" })
     }

@@ -26,6 +26,12 @@ extension API.Rule {
             + (exempt > 0 ? ", \(many(exempt, "app")) exempt" : "")
     }
 
+    /// Whether this is a split that needs no weights, or the end of a split.
+    var onlyExcludes: Bool {
+        kind == OperatorRule.Subject.Kind.split.rawValue
+            && (percents?.values ?? []).allSatisfy { $0 == 0 || $0 == 100 }
+    }
+
     var duration: String { end.map { "until \(LocalTime.text($0))" } ?? "with no end" }
     var row: [String] { [name, content, end.map(LocalTime.text) ?? "no end", author, reason] }
 

@@ -22,12 +22,16 @@ package struct Inspection: Sendable {
     package struct Viewer: Sendable {
         /// The envs in which the caller may read some apps. Nil if it may read every app.
         package let envs: Set<[UInt8]>?
+        /// Whether the caller may learn who has acted on an app.
+        package let seesAuthors: @Sendable (AppKey) -> Bool
         /// The part of an event that the caller may see; nil if there is none.
         let redact: @Sendable (Event) -> Event?
 
-        package init(envs: Set<[UInt8]>?, redact: @escaping @Sendable (Event) -> Event?) {
-            self.envs = envs
-            self.redact = redact
+        package init(
+            envs: Set<[UInt8]>?, seesAuthors: @escaping @Sendable (AppKey) -> Bool,
+            redact: @escaping @Sendable (Event) -> Event?
+        ) {
+            (self.envs, self.seesAuthors, self.redact) = (envs, seesAuthors, redact)
         }
     }
 

@@ -3,11 +3,13 @@ package struct NodeFacts: Sendable {
     package let report: NodeReport
     /// Whether a copy of the registry is still arriving.
     package let isCopying: Bool
+    /// False while providers may still have to register again after an empty start.
+    package let holdsAll: Bool
     /// This node, and then its peers of all zones.
     package let entries: [NodeEntry]
     /// The instances of `infra.discovery`.
     package let registered: [Instance]
-    /// Only the apps that fail open or have no serving instance.
+    /// Only the apps that fail open, mostly fail, or have no serving instance.
     package var apps: AppCensus
     package let rules: TrafficListing
     package let stranded: [Census.Stranded]

@@ -119,6 +119,7 @@ extension Node {
     func facts(_ statistics: NodeStatistics, at now: Moment) -> NodeFacts {
         NodeFacts(
             report: report(statistics, at: now), isCopying: isCopying,
+            holdsAll: watches.readiness.holdsAll(at: now.monotonic),
             entries: cluster.nodes(ofAllZones: true),
             registered: held(watches.nodesAppKey)?.instances ?? [],
             apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now),
@@ -146,17 +147,12 @@ extension Node {
             guard let key = InstanceKey(query.app, zone: zone, hostname: query.hostname),
                 let slot = registry.find(key)
             else { return nil }
-            let (instance, age) = (registry[slot], leases.heartbeats.age(of: slot, at: now))
+            let age = leases.heartbeats.age(of: slot, at: now)
             return EventReport.Row(
-                key: key, status: instance.status, isDrained: instance.isDrained, silence: age,
-                isOverdue: age >= leases.overdueAfter(of: slot), health: instance.conditions.health,
-                liveness: instance.liveness, state: instance.state,
+                instance: registry[slot], silence: age,
+                isOverdue: age >= leases.overdueAfter(of: slot),
                 hasShare: registry.apps[Int(app)].hasShare(zone, callers: cluster.zones),
-                isPermanent: leases.isPermanent(slot),
-                isHidden: instance.isHidden, isSuperseded: instance.isSuperseded,
-                checker: checks.owner(of: slot), orders: instance.orders,
-                machineRecord: instance.conditions.machine?.obstacle?.key,
-                exclusion: instance.exclusion.flatMap(OperatorRule.Subject.init))
+                isPermanent: leases.isPermanent(slot), checker: checks.owner(of: slot))
         }
     }
 

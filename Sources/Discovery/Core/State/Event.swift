@@ -157,7 +157,7 @@ package struct EventQuery: Equatable, Sendable {
 }
 
 /// What all nodes remember.
-package struct EventReport: Equatable, Sendable {
+package struct EventReport: Sendable {
     /// The oldest first.
     package var events: [Event]
     /// Addresses of the nodes that did not respond.
@@ -169,29 +169,17 @@ package struct EventReport: Equatable, Sendable {
     /// Whether unreachable instances of the app are listed.
     package var isFailingOpen = false
 
-    package struct Row: Equatable, Sendable {
-        package var key: InstanceKey
-        package var status: InstanceStatus
-        package var isDrained: Bool
+    package struct Row: Sendable {
+        package var instance: Instance
         /// How long ago the client was last heard of.
         package var silence: TimeSpan
         /// Whether the client should have renewed by now.
         package var isOverdue: Bool
-        /// Nil if the instance passes.
-        package var health: Health?
-        package var liveness = Liveness.healthy
-        package var state = InstanceState.serving
         /// Whether the callers of some known zone send requests to the instance's zone.
         package var hasShare = true
         package var isPermanent = false
-        package var isHidden = false
-        package var isSuperseded = false
         /// host:port of the node that makes the checks of the instance.
         package var checker: String?
-        package var orders = Orders()
-        /// The record of its `MachineRecords` that keeps the instance out.
-        package var machineRecord: InstanceKey?
-        package var exclusion: OperatorRule.Subject?
     }
 
     package static let rowsMax = 100

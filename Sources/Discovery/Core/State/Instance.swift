@@ -134,8 +134,10 @@ package final class Instance: Sendable {
     package var isCritical: Bool { health == .critical }
     package var liveness: Liveness { details?.conditions.liveness ?? .healthy }
     package var state: InstanceState {
-        if details != nil { return InstanceState(availability, liveness) }
-        return status == .up ? .serving : .waiting
+        if details == nil { return status == .up ? .serving : .waiting }
+        let failsOwnCheck = ownStatus == .waiting && content.reportsFailedCheck
+        let fails = failsOwnCheck || details?.conditions.machine?.obstacle?.state == .failing
+        return fails ? .failing : InstanceState(availability, liveness)
     }
 
     package var standing: Standing {

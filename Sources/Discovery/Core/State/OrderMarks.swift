@@ -63,6 +63,15 @@ extension InstanceContent {
             return reports.indices.contains { reports[$0...].starts(with: member.utf8) }
         } ?? .passing
     }
+
+    /// Whether a check that no node runs is critical. Consul shows a maintenance as such a check,
+    /// with an ID that begins with an underscore.
+    var reportsFailedCheck: Bool {
+        let fixed = value(for: MachineRecords.fixedChecksKey) ?? []
+        let isPlanned = fixed.contains(#""id":"_"#.utf8)
+        return reportedState == .critical
+            || !isPlanned && fixed.contains(#""status":"critical""#.utf8)
+    }
 }
 
 extension Record.State {

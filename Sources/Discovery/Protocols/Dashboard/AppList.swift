@@ -45,7 +45,8 @@ struct AppList {
         retired = withoutInstances.filter { $0.condition == .empty }
     }
 
-    private static func conditions(of troubled: AppCensus, env: [UInt8]) -> [AppKey: AppCondition] {
+    /// An app that is out of traffic on purpose, and that nobody reads, is no outage.
+    static func conditions(of troubled: AppCensus, env: [UInt8]) -> [AppKey: AppCondition] {
         if troubled.apps.isEmpty { return [:] }
         let consumers = troubled.activeConsumers()
         var conditions: [AppKey: AppCondition] = [:]
@@ -53,7 +54,10 @@ struct AppList {
             let app = figures.app
             guard app.packed[app.env.range].elementsEqual(env), !Node.isNodesApp(app.packed.span)
             else { continue }
-            conditions[app] = figures.condition(hasConsumers: consumers[app] != nil)
+            let (isRead, states) = (consumers[app] != nil, figures.states)
+            let condition = figures.condition(hasConsumers: isRead)
+            let hasFault = states[.failing] + states[.unreachable] + states[.unknown] > 0
+            if condition != .down || hasFault || isRead { conditions[app] = condition }
         }
         return conditions
     }
@@ -130,13 +134,16 @@ struct AppList {
 
     /// Why one of the app's instances in the most urgent state is not serving.
     private func cause(of row: Row) -> String {
-        guard row.condition != .well, let app = row.app,
+        guard let app = row.app,
             let state = InstanceState.allCases.filter({ app.count(of: $0) > 0 }).min(),
+            state != .serving,
             let instance = app.first(1, where: { $0.state == state }).first
         else { return "" }
-        let shown = InstanceRow(instance, silence: .zero, overdueAfter: query.node.overdueAfter)
-        let drain = inspection.drains.first { $0.key == instance.key }
-        let reason = shown.reasons(health: instance.conditions.health, drain: drain).first
-        return reason.map { "\(shown.hostname): \($0)" } ?? ""
+        let drain = inspection.drains.first { $0.key == instance.key }.map(API.Drain.init)
+        let key = instance.key
+        let hostname = String(decoding: key.packed[key.hostname.range], as: UTF8.self)
+        let presence = API.Presence(instance)
+        let cause = presence.critical?.reason ?? presence.causes(drain: drain?.reason).first
+        return cause.map { "\(hostname): \($0)" } ?? ""
     }
 }

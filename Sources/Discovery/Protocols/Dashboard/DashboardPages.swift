@@ -32,20 +32,22 @@ struct DashboardPages {
         members["node"] = .text(query.node.hostname)
         // As text, because the numbers of a browser have no room for it.
         members["changes"] = .text("\(inspection.catalogLatest)")
-        members["hasActions"] = .boolean(query.node.hasActions && inspection.viewer == nil)
+        members["hasActions"] = .boolean(query.node.hasActions)
         members["showsAllApps"] = .boolean(inspection.showsAllApps)
         members["needsToken"] = .boolean(query.needsToken)
-        return .record(members)
+        return policy.shown(.record(members))
     }
 
+    private var policy: ViewerPolicy { ViewerPolicy(inspection: inspection) }
     private var report: NodeReport { inspection.facts.report }
 
     private var steering: JSONTree {
-        if inspection.showsAllApps || inspection.inspected != nil {
-            return API.Rules(inspection.orders, countMax: Self.rowsMax).tree
+        let drains = policy.drains.filter { entry in
+            query.app.map { $0 == entry.key.app }
+                ?? entry.key.packed[entry.key.env.range].elementsEqual(query.env)
         }
-        return API.Rules(inspection.orders, of: inspection.facts.isReadable, countMax: Self.rowsMax)
-            .tree
+        return policy.rules(countMax: Self.rowsMax).tree
+            .adding(["drains": drains.prefix(Self.rowsMax).map(API.Drain.init).tree])
     }
 
     // MARK: Overview
@@ -106,14 +108,16 @@ struct DashboardPages {
         var drains: [InstanceKey: DrainEntry] = [:]
         for entry in inspection.drains { drains[entry.key] = entry }
         let shares = RequestShares(
-            inspection.app, zones: app.zoneCounts.map { String(decoding: $0.name, as: UTF8.self) })
+            inspection.app, zones: app.zoneCounts.map { String(decoding: $0.name, as: UTF8.self) },
+            nodeZones: Set(inspection.facts.entries.map(\.zone)))
+        let condition = AppList.conditions(of: inspection.facts.apps, env: query.env)[key]
         return [
             "id": .text(id), "counts": .marks { mark in all.count { $0.has(mark) } },
             "zones": .tally(app.zoneCounts), "versions": .tally(app.versionCounts),
-            "total": .count(fitting.count),
+            "total": .count(fitting.count), "isDown": .boolean(condition == .down),
             "isFailingOpen": .boolean(all.contains { $0.instance.isFailingOpen }),
             "instances": .list(
-                shown.map { instance(fitting[$0], drains[fitting[$0].instance.key], shares) }),
+                shown.map { fitting[$0].tree(drains[fitting[$0].instance.key], shares) }),
             "traffic": shares.byZone,
             "subsets": shares.bySubset(
                 of: all.map(\.instance),
@@ -122,51 +126,16 @@ struct DashboardPages {
         ]
     }
 
-    private func instance(_ row: InstanceRow, _ drain: DrainEntry?, _ shares: RequestShares)
-        -> JSONTree
-    {
-        let content = row.instance.content.unpacked
-        func text(_ bytes: [UInt8]) -> JSONTree { .text(String(decoding: bytes, as: UTF8.self)) }
-        return .record([
-            "host": .text(row.hostname), "zone": .text(row.zone),
-            "state": .text(row.state.name), "liveness": .text(row.instance.liveness.name),
-            "marks": .texts(row.marks.map(\.name)), "shares": shares.of(row.instance.key),
-            "reasons": .texts(
-                row.reasons(health: row.instance.conditions.health, drain: drain)),
-            "version": text(content.version), "addrs": .list(content.addrs.map { text($0) }),
-            "metadata": .list(content.metadata.map { .list([text($0.key), text($0.value)]) }),
-            "silence": .milliseconds(row.silence),
-            "registered": .integer(row.instance.registered.milliseconds),
-            "isPermanent": .boolean(row.declared.lifetime == .permanent),
-            "overdueAfter": .milliseconds(row.overdueAfter),
-            "health": row.instance.conditions.health.map { health in
-                .record([
-                    "state": .text(health.state.name), "reason": text(health.reason.text),
-                    "node": text(health.observer),
-                    "since": .integer(health.since.time.milliseconds),
-                ])
-            } ?? .null,
-            "drain": drain.map { entry in
-                .record([
-                    "reason": text(entry.drain.reason), "author": text(entry.drain.author),
-                    "end": .integer(entry.end.milliseconds),
-                ])
-            } ?? .null,
-        ])
-    }
-
     // MARK: Nodes
 
     private func nodes() -> [String: JSONTree] {
-        var members: [String: JSONTree] = ["zone": .text(query.node.zone), "status": status]
-        guard inspection.showsAllApps else { return members }
         let census = report.instances
         let count = census.counts.values.reduce(census.unlisted) { $0 + $1.up + $1.waiting }
-        members["instances"] = .count(count)
-        members["polls"] = .count(report.waiters)
-        members["drains"] = .count(report.drains)
-        members["unsaved"] = .count(report.unsaved)
-        return members
+        let totals = JSONTree.record([
+            "instances": .count(count), "polls": .count(report.waiters),
+            "drains": .count(report.drains), "unsaved": .count(report.unsaved),
+        ])
+        return ["zone": .text(query.node.zone), "status": status, "totals": totals]
     }
 
     // MARK: Events
@@ -180,10 +149,8 @@ struct DashboardPages {
             filter.kinds = query.kinds
             filter.since = query.age.map { inspection.moment.wall - $0 } ?? .min
         }
-        // An evacuation may concern only denied apps. An app's history has the app's evacuations.
-        let needsApp = app == nil && !inspection.showsAllApps
         let events = inspection.events(countMax, filter) {
-            if needsApp, $0.app == nil { return false }
+            guard policy.shows($0, inHistoryOf: app) else { return false }
             return search.isEmpty
                 || search.matches(Self.texts(of: $0).values.joined(separator: " "))
         }

@@ -25,12 +25,12 @@ package struct DashboardProtocol: RegistryProtocol {
         let status = AnyEncoder(StatusEncoder())
         let node = DashboardNode(context, hasActions: hasActions)
         var routes = Self.files.map { path, file in
-            var route = HTTPRoute("ui", [.get, .head], path, .query, encoder: status) { _, _, _ in
+            HTTPRoute("ui", [.get, .head], path, .query, encoder: status) { _, _, _ in
                 .response(file)
             }
-            route.isPublic = true
-            return route
         }
+        routes.append(NativeProtocol.openAPIRoute(at: "/openapi.json"))
+        for index in routes.indices { routes[index].isPublic = true }
         routes += PageQuery.Page.allCases.map { page in
             HTTPRoute("ui/\(page)", [.get, .head], "/ui/\(page)", .inspect, encoder: status) {
                 request, _, _ throws(Rejection) in

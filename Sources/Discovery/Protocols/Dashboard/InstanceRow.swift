@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// An instance as the dashboard shows it.
@@ -59,22 +60,44 @@ struct InstanceRow {
         }
     }
 
-    /// Why the instance is not serving, or why it has a warning.
-    func reasons(health: Health?, drain: DrainEntry?) -> [String] {
-        func text(_ bytes: [UInt8]?) -> String { String(decoding: bytes ?? [], as: UTF8.self) }
-        let causes = instance.availability.causes.compactMap { cause -> String? in
-            switch cause {
-            case .client: "its status is set to waiting"
-            case .maintenance: "maintenance: \(text(instance.orders.maintenance))"
-            case .override: "an operator has overridden its status"
-            case .crash, .check: nil
-            case .drain: "drain: \(text(drain?.drain.reason))"
-            case .machine: "its machine is in maintenance or fails a check"
-            case .superseded: "its provider has its own registration, or a newer copy"
-            case .evacuation, .split: instance.exclusion.flatMap(OperatorRule.Subject.init)?.name
-            }
+    /// The reserved metadata that a user sets. Checks, tags and the source are shown apart.
+    private static let declaredKeys = [
+        Declarations.leaseKey, Declarations.removeAfterKey, Declarations.machineKey,
+        PortRole.mainKey,
+    ]
+
+    func tree(_ drain: DrainEntry?, _ shares: RequestShares) -> JSONTree {
+        func text(_ bytes: [UInt8]) -> JSONTree { .text(String(decoding: bytes, as: UTF8.self)) }
+        let (content, drain) = (instance.content, drain.map(API.Drain.init))
+        var presence = API.Presence(instance)
+        presence.hasShare = shares.isCalled(instance.key)
+        let idle = presence.idleCause(isCalledFromNodeZones: shares.isNearNodes(instance.key))
+        let remarks = [idle, presence.warning.map { "warning: \($0.reason)" }].compactMap(\.self)
+        let causes = presence.causes(drain: drain?.reason)
+        let declarations = Self.declaredKeys.compactMap { key in
+            content.text(for: key).map { (key: key, value: $0) }
         }
-        return (health.map { [text($0.reason.text)] } ?? []) + causes
+        return .record([
+            "host": .text(hostname), "zone": .text(zone), "state": .text(state.name),
+            "marks": .texts(marks.map(\.name)), "shares": shares.of(instance.key),
+            "reasons": .texts(causes.isEmpty ? remarks : causes),
+            "version": text(content.unpacked.version),
+            "addrs": .list(content.addresses.map { text($0) }),
+            "metadata": .list((content.userMetadata + declarations).map { .texts([$0, $1]) }),
+            "tags": .texts(content.decoded([String].self, for: InstanceFacts.tagsKey) ?? []),
+            "source": content.text(for: Imports.sourceKey).tree, "checks": presence.checks.tree,
+            "silence": .milliseconds(silence),
+            "registered": .integer(instance.registered.milliseconds),
+            "isPermanent": .boolean(declared.lifetime == .permanent),
+            "overdueAfter": .milliseconds(overdueAfter), "drain": drain.tree,
+            "health": instance.conditions.health.map { health in
+                .record([
+                    "state": .text(health.state.name), "reason": text(health.reason.text),
+                    "node": text(health.observer),
+                    "since": .integer(health.since.time.milliseconds),
+                ])
+            } ?? .null,
+        ])
     }
 
     func text(_ field: KeyPath<InstanceKey, ByteRange>) -> String {

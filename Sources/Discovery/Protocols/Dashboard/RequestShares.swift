@@ -1,7 +1,8 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// Where the requests for an app go, for callers in its zones and in those that its schedule names.
+/// Where the requests for an app go, for callers in its zones, in the zones of the nodes, and in
+/// the zones that its schedule names.
 struct RequestShares {
     private struct Caller {
         let zone: String
@@ -16,17 +17,32 @@ struct RequestShares {
     private static let subsetsMax = 12
 
     private var callers: [Caller] = []
+    private let nodeZones: Set<String>
 
-    init(_ view: AppView?, zones: some Sequence<String>) {
+    init(_ view: AppView?, zones: some Sequence<String>, nodeZones: Set<String>) {
+        self.nodeZones = nodeZones
         guard let view else { return }
         let named = (view.schedule?.rules ?? []).map { String(decoding: $0.caller, as: UTF8.self) }
-        callers = Set(zones).union(named).sorted().prefix(Self.callersMax).map { zone in
+        let all = nodeZones.sorted() + Set(zones).union(named).subtracting(nodeZones).sorted()
+        callers = all.prefix(Self.callersMax).sorted().map { zone in
             let balanced = view.balanced(for: Array(zone.utf8))
             let weights = Dictionary(balanced.rows.map { ($0.instance.key, $0.weight) }) { $1 }
             return Caller(
                 zone: zone, isScheduled: balanced.basis == .schedule, weights: weights,
                 total: max(1, weights.values.reduce(0, +)))
         }
+    }
+
+    /// Also true if the instance's zone is beyond `callersMax`, where its own callers may be.
+    func isCalled(_ key: InstanceKey) -> Bool {
+        let zone = String(decoding: key.packed[key.zone.range], as: UTF8.self)
+        return callers.contains { $0.weights[key] != nil } || !callers.contains { $0.zone == zone }
+    }
+
+    /// Whether the instance is in a zone with nodes, or is called from such a zone.
+    func isNearNodes(_ key: InstanceKey) -> Bool {
+        nodeZones.contains(String(decoding: key.packed[key.zone.range], as: UTF8.self))
+            || callers.contains { nodeZones.contains($0.zone) && $0.weights[key] != nil }
     }
 
     /// Pairs of a zone of callers and the instance's share of their requests, in millionths.

@@ -28,7 +28,12 @@ struct DrainsQuery: ResponseEncoder {
     {
         var outcome = outcome
         if case .inspection(let inspection, _) = outcome {
-            outcome = .drains(inspection.drains.filter { $0.key.app == app })
+            var drains = inspection.drains.filter { $0.key.app == app }
+            // A caller that may read all apps gets the authors with the list of all drains anyway.
+            if !inspection.showsAllApps, inspection.viewer?.seesAuthors(app) == false {
+                for index in drains.indices { drains[index].drain.author = [] }
+            }
+            outcome = .drains(drains)
         }
         return try NativeEncoder.shared(for: .plain).base.encode(outcome, into: &body)
     }

@@ -24,10 +24,6 @@ package struct NativeProtocol: RegistryProtocol {
 
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
         let decoder = NativeDecoder(context, shape: shape)
-        let file = HTTPRoute(
-            "openapi", [.get], "/discovery/openapi.json", .query,
-            encoder: AnyEncoder(StatusEncoder())
-        ) { _, _, _ in .response(Self.openAPI) }
         let routes = Route.allCases.map { route in
             switch route {
             case .status: StatusQuery.route(at: route.path, in: context)
@@ -37,7 +33,13 @@ package struct NativeProtocol: RegistryProtocol {
             default: decoder.route(route, at: route.path)
             }
         }
-        return routes + [file]
+        return routes + [Self.openAPIRoute(at: "/discovery/openapi.json")]
+    }
+
+    package static func openAPIRoute(at path: String) -> HTTPRoute {
+        HTTPRoute("openapi", [.get], path, .query, encoder: AnyEncoder(StatusEncoder())) {
+            _, _, _ in .response(openAPI)
+        }
     }
 
     private static let openAPI = makeOpenAPI()

@@ -35,9 +35,9 @@ struct ReportFilter: ResponseEncoder {
         case .consumers(let report, let view): outcome = .consumers(limited(report), view)
         case .inspection(var inspection, let view):
             inspection.facts = limited(inspection.facts)
-            inspection.viewer = Inspection.Viewer(envs: readable.map { Set($0.map(\.env)) }) {
-                redact($0)
-            }
+            inspection.viewer = Inspection.Viewer(
+                envs: readable.map { Set($0.map(\.env)) }, seesAuthors: { seesAuthors(of: $0) },
+                redact: { redact($0) })
             outcome = .inspection(inspection, view?.filter(inspection.facts.isReadable))
         default: break
         }
@@ -75,10 +75,15 @@ struct ReportFilter: ResponseEncoder {
     private func redact(_ event: Event, keepsAddress: Bool = false) -> Event? {
         let app = event.app
         if let app, readable?.allowsReading(app) == false { return nil }
-        guard let writable else { return event }
-        if let app, writable.contains(where: { $0.matches(app.packed) }) { return event }
+        if seesAuthors(of: app) { return event }
         var event = event
         event.author = ClientIdentity(address: keepsAddress ? event.author.address : "")
         return event
+    }
+
+    /// `app`: nil for a rule about many apps.
+    private func seesAuthors(of app: AppKey?) -> Bool {
+        guard let writable else { return true }
+        return app.map { app in writable.contains { $0.matches(app.packed) } } ?? false
     }
 }

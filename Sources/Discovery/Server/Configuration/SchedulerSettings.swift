@@ -13,9 +13,11 @@ struct SchedulerSettings: Sendable, Equatable {
     /// Whether `folder` is that of the configuration file, and no setting has named it.
     var isImplied = false
 
-    static let shapeAdvice =
+    static let shapeFault =
         "a scheduler file has the list zones, but is sent in the shape object, which the Go SDK "
-        + "cannot read: set scheduler.shape"
+        + "cannot read"
+    static let shapeRemedy = "set scheduler.shape"
+    static let shapeAdvice = "\(shapeFault): \(shapeRemedy)"
 
     init() {}
 

@@ -63,13 +63,17 @@ struct Diagnosis {
         if report.isStopping {
             cause = "is about to stop"
         } else if report.isJoining || node.isCopying {
-            cause = "has not finished copying the registry: wait for it"
+            cause = "has not finished copying the registry"
         } else if report.isProtectedAtStart {
-            cause = "has started without records, and refuses reads for now: wait for it"
+            cause = "has started without records, and refuses reads for now"
         } else {
             return []
         }
-        return [Problem(.notReady, own, .warning, blocksRestart: true, "\(own) \(cause)")]
+        return [
+            Problem(
+                .notReady, own, .warning, blocksRestart: true, "\(own) \(cause)",
+                remedy: "wait for it")
+        ]
     }
 
     private func differences(of member: NodeStatus.Member) -> [SharedSettings.Group]? {
@@ -78,8 +82,10 @@ struct Diagnosis {
 
     private var namesakes: [Problem] {
         guard differences(of: members[0]) != nil else { return [] }
-        let text = "another node has the name of \(own): give each node its own env.host"
-        return [Problem(.nameTaken, own, .critical, text)]
+        let cause = "another node has the name of \(own)"
+        return [
+            Problem(.nameTaken, own, .critical, cause, remedy: "give each node its own env.host")
+        ]
     }
 
     private func problems(of peer: NodeStatus.Member) -> [Problem] {
@@ -88,33 +94,45 @@ struct Diagnosis {
         var found = (differences(of: peer) ?? []).map { group in
             Problem(
                 .settingsDiffer, "\(group.rawValue) of \(pair)",
-                group == .acls ? .critical : .warning, "\(pair) \(group.difference)")
+                group == .acls ? .critical : .warning, "\(pair) \(group.difference)",
+                remedy: group.remedy)
         }
         if peer.entry.isRefusing {
-            let text =
-                "\(name) refuses every message: compare cluster.token, the env and the release"
-            return found + [Problem(.peerRefusing, name, .critical, blocksRestart: true, text)]
+            let refusing = Problem(
+                .peerRefusing, name, .critical, blocksRestart: true,
+                "\(name) refuses every message",
+                remedy: "compare cluster.token, the env and the release")
+            return found + [refusing]
         }
         guard let link = peer.link else { return found }
         if link.kind != .own { found += refusal(of: peer.title, at: link.address, pair) }
         if link.kind == .own, !link.isSteady {
-            let text = "calls to or from \(name) keep failing: check its load and its network"
-            found.append(Problem(.peerUnsteady, name, .warning, text))
+            let cause = "calls to or from \(name) keep failing"
+            let remedy = "check its load and its network"
+            found.append(Problem(.peerUnsteady, name, .warning, cause, remedy: remedy))
         }
         if process.lossyPeers.contains(link.address) {
-            let text = "over 15 % of the packets between \(pair) are lost: check their network"
-            found.append(Problem(.packetLoss, pair, .warning, text))
+            let cause = "over 15 % of the packets between \(pair) are lost"
+            found.append(Problem(.packetLoss, pair, .warning, cause, remedy: "check their network"))
+        }
+        func add(
+            _ kind: Problem.Kind, _ severity: Problem.Severity, _ cause: String, remedy: String
+        ) {
+            found.append(
+                Problem(kind, name, severity, blocksRestart: isNear, cause, remedy: remedy))
         }
         if !peer.isReachable {
-            let text = "\(name) is unreachable: start it, repair the network, or remove the seed"
-            found.append(Problem(.peerUnreachable, name, .critical, blocksRestart: isNear, text))
+            add(
+                .peerUnreachable, .critical, "\(name) is unreachable",
+                remedy: "start it, repair the network, or remove the seed")
         } else if link.lag > Self.lagMax {
-            let text = "writes for \(name) wait for over 10 s: check its load and the bandwidth"
-            found.append(Problem(.peerBehind, name, .warning, blocksRestart: isNear, text))
+            add(
+                .peerBehind, .warning, "writes for \(name) wait for over 10 s",
+                remedy: "check its load and the bandwidth")
         } else if link.heartbeatLag > Self.lagMax {
-            let text =
-                "heartbeats from \(name) are over 10 s behind: check the link's bandwidth and MTU"
-            found.append(Problem(.peerBehind, name, .warning, blocksRestart: isNear, text))
+            add(
+                .peerBehind, .warning, "heartbeats from \(name) are over 10 s behind",
+                remedy: "check the link's bandwidth and MTU")
         }
         return found
     }
@@ -122,16 +140,16 @@ struct Diagnosis {
     /// For a bilibili node; other nodes report a refusal themselves.
     private func refusal(of name: String, at address: String, _ pair: String) -> [Problem] {
         guard !process.refusedSenders.isEmpty, let host = Endpoint(address)?.host else { return [] }
-        let advice = "add the address of that bilibili node to cluster.allow"
+        let remedy = "add the address of that bilibili node to cluster.allow"
         guard let peer = IPAddress(host) else {
-            let text =
-                "\(own) refuses the writes of a node, perhaps of \(name): see its log, and "
-                + advice
-            return [Problem(.peerRefused, pair, .warning, text)]
+            let cause = "\(own) refuses the writes of a node, perhaps of \(name)"
+            return [
+                Problem(.peerRefused, pair, .warning, cause, remedy: "see its log, and \(remedy)")
+            ]
         }
         guard process.refusedSenders.contains(where: { IPAddress($0) == peer }) else { return [] }
-        let text = "\(own) refuses the writes of \(name): \(advice)"
-        return [Problem(.peerRefused, pair, .critical, blocksRestart: true, text)]
+        let cause = "\(own) refuses the writes of \(name)"
+        return [Problem(.peerRefused, pair, .critical, blocksRestart: true, cause, remedy: remedy)]
     }
 
     /// The clock in the middle counts as right. Of two in the middle, the later one does.
@@ -149,44 +167,52 @@ struct Diagnosis {
             let side = error > .zero ? "ahead of" : "behind"
             return Problem(
                 .wrongClock, name, .warning,
-                "the clock of \(name) is more than 10 s \(side) other nodes: run NTP on all nodes")
+                "the clock of \(name) is more than 10 s \(side) other nodes",
+                remedy: "run NTP on all nodes")
         }
     }
 
     // MARK: The process
 
+    private static let seeLog = "its log says why"
+
     private var store: [Problem] {
-        let cause: String
+        let (cause, remedy): (String, String)
         if process.isStoreFailing {
-            cause = "cannot write its store: its log says why"
+            (cause, remedy) = ("cannot write its store", Self.seeLog)
         } else if process.isStoreHung || node.report.savingLag > Self.storeLagMax {
-            cause = "cannot write its store in time: check whether its disk hangs"
+            (cause, remedy) = ("cannot write its store in time", "check whether its disk hangs")
         } else if process.isDiskFull {
-            cause = "has no room for its store to grow: free some space on its disk"
+            (cause, remedy) = ("has no room for its store to grow", "free some space on its disk")
         } else {
             return []
         }
-        return [Problem(.storeFailing, own, .critical, blocksRestart: true, "\(own) \(cause)")]
+        return [
+            Problem(
+                .storeFailing, own, .critical, blocksRestart: true, "\(own) \(cause)",
+                remedy: remedy)
+        ]
     }
 
     private var losses: [Problem] {
         let store = Problem(
             .storeLost, own, .critical,
-            "\(own) has lost or set aside its store, and may lack records: its log says what to do")
+            "\(own) has lost or set aside its store, and may lack records",
+            remedy: "its log says what to do")
         let audit = Problem(
-            .auditFailing, own, .critical, "\(own) cannot write audit.file: its log says why")
+            .auditFailing, own, .critical, "\(own) cannot write audit.file", remedy: Self.seeLog)
         return (process.isStoreLost ? [store] : []) + (process.isAuditFailing ? [audit] : [])
     }
 
     private var files: [Problem] {
         let obstacle = process.startObstacle.map {
-            let cause =
+            let (cause, remedy) =
                 $0.isDenied
-                ? "its user lacks the permission for \($0.file): correct the file's group and mode"
-                : "of a mistake in \($0.file): run discovery check-config on its machine"
+                ? ("its user lacks the permission for", "correct the file's group and mode")
+                : ("of a mistake in", "run discovery check-config on its machine")
             return Problem(
                 .cannotStart, own, .critical, blocksRestart: true,
-                "\(own) would not start again, because \(cause)")
+                "\(own) would not start again, because \(cause) \($0.file)", remedy: remedy)
         }
         // A start has nothing to keep, so it would take the credentials that the node now ignores.
         let credentials = [StartCheck.acls, StartCheck.certificates]
@@ -195,7 +221,7 @@ struct Diagnosis {
                 Problem(
                     .fileIgnored, "\($0) of \(own)", .warning,
                     blocksRestart: credentials.contains($0),
-                    "\(own) cannot use a file of \($0), and keeps what it had: its log says why")
+                    "\(own) cannot use a file of \($0), and keeps what it had", remedy: Self.seeLog)
             }
     }
 
@@ -218,25 +244,28 @@ struct Diagnosis {
             found.append(
                 Problem(
                     .expiring, "\(kind) of \(own)", end < now ? .critical : .warning,
-                    "\(subject) \(end < now ? "has expired" : "expires soon"): \(remedy)"))
+                    "\(subject) \(end < now ? "has expired" : "expires soon")", remedy: remedy))
         }
         if let day = process.nextACLEnd, day.start - now < Self.noticeSeconds {
-            let text = "an ACL expires on \(day): extend or remove it in auth.file"
-            found.append(Problem(.expiring, "ACL", .warning, text))
+            let remedy = "extend or remove it in auth.file"
+            found.append(
+                Problem(.expiring, "ACL", .warning, "an ACL expires on \(day)", remedy: remedy))
         }
         return found
     }
 
     // MARK: The apps
 
+    private static let checkNetwork = "check whether a rack or a link is down"
+
     private var protections: [Problem] {
-        let advice = "check whether a rack or a link is down"
         let paused = Problem(
             .evictionsPaused, "registry", .critical,
-            "evictions are paused, because many instances miss their heartbeats: \(advice)")
+            "evictions are paused, because many instances miss their heartbeats",
+            remedy: Self.checkNetwork)
         let timeouts = Problem(
             .massTimeout, "registry", .critical,
-            "the checks of most machines in a zone time out: \(advice)")
+            "the checks of most machines in a zone time out", remedy: Self.checkNetwork)
         return (node.report.isSelfPreserving ? [paused] : [])
             + (node.report.health.isInMassTimeout ? [timeouts] : [])
     }
@@ -248,43 +277,51 @@ struct Diagnosis {
             .sorted { $0.app.isListed(before: $1.app) }
         return sorted.compactMap { figures in
             let (app, name) = (figures.app, figures.app.fullName)
-            let isRead = consumers[app] != nil
+            let (isRead, states) = (consumers[app] != nil, figures.states)
+            let seeWhy = "discovery why shows the cause"
             switch figures.condition(hasConsumers: isRead) {
+            case .down where states.total == 0:
+                return Problem(
+                    .appDown, name, .critical, app: app,
+                    "\(name) has no instance, but a consumer has read it in the last 15 minutes",
+                    remedy: "discovery consumers shows who")
             case .down:
                 // A standby has taken all its instances out on purpose, and a drain may have too.
-                let isFault = figures.states[.failing] + figures.states[.unreachable] > 0
-                guard isRead || isFault || figures.states[.drained] > 0 else { return nil }
+                let isFault = states[.failing] + states[.unreachable] > 0
+                guard isRead || isFault || states[.drained] > 0 else { return nil }
                 return Problem(
                     .appDown, name, isRead || isFault ? .critical : .warning, app: app,
-                    "\(name) has no serving instance: discovery why shows the cause")
+                    "\(name) has no serving instance (\(states.text))", remedy: seeWhy)
             case .failingOpen:
                 return Problem(
                     .appFailingOpen, name, .critical, app: app,
-                    "\(name) fails open, so its unreachable instances stay listed: check whether "
-                        + "a rack or a link is down")
-            case .degraded where figures.states.isMostlyFailed:
+                    "\(name) fails open, so its unreachable instances stay listed",
+                    remedy: Self.checkNetwork)
+            case .degraded where states.isMostlyFailed:
                 return Problem(
                     .appDegraded, name, .warning, app: app,
-                    "\(name) has lost most of its instances: discovery why shows the cause")
+                    "\(name) has lost most of its instances (\(states.text))", remedy: seeWhy)
             case .degraded, .empty, .well: return nil
             }
         }
     }
 
     private var rules: [Problem] {
-        let advice = "change or clear the rule"
+        let remedy = "change or clear the rule"
         // Not every reader may learn which zone or machine is evacuated.
         let exemption = Problem(
             .ruleIneffective, "evacuations", .warning,
-            "apps without a healthy instance elsewhere are exempt from an evacuation: discovery "
-                + "rules shows which; start such instances before you turn anything off")
+            "apps without a healthy instance elsewhere are exempt from an evacuation",
+            remedy: "discovery rules shows which; start such instances before you turn anything off"
+        )
         let isExempt = node.rules.entries.contains { $0.subject.app == nil && $0.exemptCount > 0 }
         let shape = Problem(
-            .ruleIneffective, "scheduler.shape", .warning, SchedulerSettings.shapeAdvice)
+            .ruleIneffective, "scheduler.shape", .warning, SchedulerSettings.shapeFault,
+            remedy: SchedulerSettings.shapeRemedy)
         return (isExempt ? [exemption] : []) + (process.needsSchedulerShape ? [shape] : [])
             + node.rules.faults.map { app, rule, cause in
                 let fault = "\(rule): \(cause)"
-                return Problem(.ruleIneffective, fault, .warning, app: app, "\(fault); \(advice)")
+                return Problem(.ruleIneffective, fault, .warning, app: app, fault, remedy: remedy)
             }
     }
 
@@ -293,8 +330,8 @@ struct Diagnosis {
             let place = "\($0.kind.rawValue) \($0.name)"
             return Problem(
                 .instancesStranded, place, .warning,
-                "services of Consul or Eureka are in the \(place), which has no known node: start "
-                    + "a node there, or after a rename register them again")
+                "services of Consul or Eureka are in the \(place), which has no known node",
+                remedy: "start a node there, or after a rename register them again")
         }
     }
 
@@ -304,7 +341,7 @@ struct Diagnosis {
                 Problem(
                     .maintenanceInherited, app.fullName, .warning, app: app,
                     "\(app.fullName) has registered on a machine in maintenance, and gets no "
-                        + "traffic there: discovery rules shows the machine")
+                        + "traffic there", remedy: "discovery rules shows the machine")
             }
     }
 }

@@ -13,11 +13,15 @@ final class SharedSettings: Sendable {
         /// Continues the names of two nodes.
         var difference: String {
             switch self {
-            case .acls: "have different ACLs: give all nodes the same auth.mode and auth.file"
+            case .acls: "have different ACLs"
             case .access: "differ in tls.only, admin.tls, admin.auth or auth.trust_loopback"
-            case .registry: "have different values in [registry]: give all nodes the same"
-            case .schedules: "have different scheduler files: give all nodes the same"
+            case .registry: "have different values in [registry]"
+            case .schedules: "have different scheduler files"
             }
+        }
+
+        var remedy: String {
+            "give all nodes the same" + (self == .acls ? " auth.mode and auth.file" : "")
         }
     }
 

@@ -6,10 +6,29 @@ struct ClusterProblem {
     /// The names of the nodes that report it.
     private var reporters: [String] = []
 
-    /// Something that the command could not see, or that forbids a restart.
-    init(_ kind: String, _ subject: String, _ text: String) {
-        body = API.Problem(Problem(.notReady, subject, .critical, blocksRestart: true, text))
-        body.kind = kind
+    /// What only a comparison of the nodes shows. Each kind forbids a restart.
+    enum Kind: String {
+        case noResponse = "no_response"
+        case nodesMissing = "nodes_missing"
+        case membersDiffer = "members_differ"
+        case problemsOmitted = "problems_omitted"
+        case singleNode = "single_node"
+
+        /// See `Problem.Kind.ending`.
+        var ending: String {
+            switch self {
+            case .noResponse: "the command gets the node's own response"
+            case .nodesMissing, .singleNode: "enough nodes are registered"
+            case .membersDiffer: "all nodes know each other"
+            case .problemsOmitted: "every node can list all its problems"
+            }
+        }
+    }
+
+    init(_ kind: Kind, _ subject: String, _ cause: String, remedy: String) {
+        body = API.Problem(
+            Problem(.notReady, subject, .critical, blocksRestart: true, cause, remedy: remedy))
+        (body.kind, body.ends) = (kind.rawValue, kind.ending)
     }
 
     init(_ body: API.Problem, reportedBy node: String) { (self.body, reporters) = (body, [node]) }
@@ -26,8 +45,9 @@ struct ClusterProblem {
                 continue
             }
             merged[place].reporters += problem.reporters
-            if problem.isCritical { merged[place].body.severity = problem.body.severity }
-            if problem.body.blocksRestart { merged[place].body.blocksRestart = true }
+            let blocksRestart = merged[place].body.blocksRestart || problem.body.blocksRestart
+            if problem.isCritical, !merged[place].isCritical { merged[place].body = problem.body }
+            merged[place].body.blocksRestart = blocksRestart
         }
         return merged.filter(\.isCritical) + merged.filter { !$0.isCritical }
     }

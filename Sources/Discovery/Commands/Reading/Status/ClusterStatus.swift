@@ -27,8 +27,9 @@ struct ClusterStatus {
         if nodes.isEmpty { throw .nothing("no nodes are known") }
         for (index, reply) in Self.ask(nodes, at: registry).enumerated() { take(reply, of: index) }
         if let count, registeredCount < count {
-            let text = "\(registeredCount) of \(count) nodes are registered: start the others"
-            problems.append(ClusterProblem("nodes_missing", "registry", text))
+            let cause = "\(registeredCount) of \(count) nodes are registered"
+            problems.append(
+                ClusterProblem(.nodesMissing, "registry", cause, remedy: "start the others"))
         }
         problems = ClusterProblem.merged(problems)
     }
@@ -37,14 +38,15 @@ struct ClusterStatus {
         let node = nodes[index]
         switch reply {
         case .failure(let failure):
-            let text = "\(node.title) does not answer this command: \(failure)"
-            problems.append(ClusterProblem("no_response", node.title, text))
+            let cause = "\(node.title) does not answer this command (\(failure))"
+            let remedy = "check the node and the way to it"
+            problems.append(ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
         case .success(let (status, known)):
             if let other = status.nodes.first?.name, other != node.name {
-                let text =
-                    "\(other) responds at the address of \(node.name): name the nodes themselves "
-                    + "in --server, and no proxy"
-                return problems.append(ClusterProblem("no_response", node.title, text))
+                let cause = "\(other) responds at the address of \(node.name)"
+                let remedy = "name the nodes themselves in --server, and no proxy"
+                return problems.append(
+                    ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
             }
             nodes[index].responds = true
             problems += status.problems.map { ClusterProblem($0, reportedBy: node.name) }
@@ -52,9 +54,9 @@ struct ClusterStatus {
             if status.moreBlocking ?? status.moreProblems > 0 { mayOmitObstacle = true }
             for peer in status.nodes.dropFirst() { take(peer) }
             guard let known, known != registeredCount else { return }
-            let text =
-                "\(node.title) knows \(known) nodes instead of \(registeredCount): wait for it"
-            problems.append(ClusterProblem("members_differ", node.title, text))
+            let cause = "\(node.title) knows \(known) nodes instead of \(registeredCount)"
+            problems.append(
+                ClusterProblem(.membersDiffer, node.title, cause, remedy: "wait for it"))
         }
     }
 
@@ -69,10 +71,9 @@ struct ClusterStatus {
             name: peer.name ?? "", zone: peer.zone, version: peer.version, advertised: peer.address)
         nodes.append(node)
         guard peer.isReachable else { return }
-        let text =
-            "\(node.title) was not asked, because it is not registered: wait for it, or give each "
-            + "node its own env.host"
-        problems.append(ClusterProblem("no_response", node.title, text))
+        let cause = "\(node.title) was not asked, because it is not registered"
+        let remedy = "wait for it, or give each node its own env.host"
+        problems.append(ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
     }
 
     private static func ask(_ nodes: [ClusterNode], at registry: RegistryConnection) -> [Reply] {

@@ -9,37 +9,46 @@ struct EarlierNode {
 
     func problems(among all: [ClusterNode]) throws(CommandFailure) -> [Problem] {
         var problems: [Problem] = []
-        func add(_ kind: Problem.Kind, _ subject: String, _ cause: String) {
+        func add(_ kind: Problem.Kind, _ subject: String, _ cause: String, remedy: String) {
             problems.append(
-                Problem(kind, subject, .critical, blocksRestart: true, "\(subject) \(cause)"))
+                Problem(
+                    kind, subject, .critical, blocksRestart: true, "\(subject) \(cause)",
+                    remedy: remedy))
         }
         if let answer = try Self.refusalOfReads(at: registry) {
-            add(.notReady, node.title, "refuses reads with \(answer.code): \(answer.message)")
+            let cause = "refuses reads with \(answer.code): \(answer.message)"
+            add(.notReady, node.title, cause, remedy: "wait for it")
         }
         // Release 1.0 and bilibili nodes list only their own zone.
         let entries = try registry.ask(.nodes, [("all_zones", "true")], seconds: 3).data(
             [API.Node].self)
         if entries.first?.isStoreFailing == true {
-            add(.storeFailing, node.title, "cannot write its store: its log says why")
+            add(.storeFailing, node.title, "cannot write its store", remedy: "its log says why")
         }
         for entry in entries where entry.status != 0 {
             let other = all.first { $0.advertised == entry.address }?.title ?? entry.address
             if entry.isRefusing {
-                add(.peerRefusing, other, "refuses every message")
+                add(
+                    .peerRefusing, other, "refuses every message",
+                    remedy: "compare the nodes' settings")
             } else if entry.zone == node.zone, node.isBilibili {
                 // Such a node lists every peer as lost from each change of its members on.
-                let text =
-                    "\(node.title) has not replicated a heartbeat to \(other) yet: wait for 30 s, "
-                    + "and then check their network"
-                problems.append(Problem(.peerBehind, other, .warning, blocksRestart: true, text))
+                problems.append(
+                    Problem(
+                        .peerBehind, other, .warning, blocksRestart: true,
+                        "\(node.title) has not replicated a heartbeat to \(other) yet",
+                        remedy: "wait for 30 s, and then check their network"))
             } else if entry.zone == node.zone {
-                add(.peerUnreachable, other, "is unreachable")
+                add(
+                    .peerUnreachable, other, "is unreachable",
+                    remedy: "start it, or repair the network")
             }
         }
         let known = entries.count { $0.zone == node.zone }
         let near = all.count { $0.zone == node.zone }
         if known < near {
-            add(.notReady, node.title, "knows \(known) of \(near) nodes in its zone")
+            let cause = "knows \(known) of \(near) nodes in its zone"
+            add(.notReady, node.title, cause, remedy: "wait for it")
         }
         return problems
     }

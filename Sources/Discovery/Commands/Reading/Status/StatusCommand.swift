@@ -8,8 +8,8 @@ struct StatusCommand: ClientCommand {
         abstract: "Show the nodes of the cluster, and its problems.",
         discussion: """
             Use this command first when something seems wrong. It asks every node for its list of \
-            problems, and each problem says what to do. Under ACLs it shows only the apps that \
-            the token may read.
+            problems, and each problem says what to do and when it ends. Under ACLs it shows only \
+            the apps that the token may read.
 
             EXAMPLE
               $ discovery status
@@ -48,8 +48,9 @@ struct StatusCommand: ClientCommand {
                 node.name.orDash, node.shownAddress, node.zone, node.version.orDash,
                 node.responds ? "yes" : "no", node.responds ? "\(node.lagMilliseconds) ms" : "-")
         }
-        var lines = status.problems.map {
-            "\($0.body.severity): \($0.line(among: status.registeredCount))"
+        var lines = status.problems.flatMap {
+            ["\($0.body.severity): \($0.line(among: status.registeredCount))"]
+                + ($0.body.ends.isEmpty ? [] : ["  It ends when \($0.body.ends)."])
         }
         if status.omittedCount > 0 { lines.append("and at least \(status.omittedCount) more") }
         try CommandOutput.show(table.lines + [""] + (lines.isEmpty ? ["no problems"] : lines))

@@ -33,14 +33,16 @@ struct UpgradeCheckCommand: ClientCommand {
         let status = try ClusterStatus(at: try nodes.connect(), count: count)
         var obstacles = status.problems.filter(\.body.blocksRestart)
         if status.mayOmitObstacle, obstacles.isEmpty {
-            let text = "a node lists only some of its problems: mend those in discovery status"
-            obstacles.append(ClusterProblem("problems_omitted", "registry", text))
+            obstacles.append(
+                ClusterProblem(
+                    .problemsOmitted, "registry", "a node lists only some of its problems",
+                    remedy: "mend those in discovery status"))
         }
         if status.registeredCount < 2 {
             obstacles.append(
                 ClusterProblem(
-                    "single_node", "registry",
-                    "there is only one node: the registry is down while it restarts"))
+                    .singleNode, "registry", "there is only one node",
+                    remedy: "add a node, or the registry is down while it restarts"))
         }
         if format.json {
             try format.show(

@@ -1,5 +1,5 @@
-/// Whether a node has given all of a list. A command that claims absence or completeness prints what
-/// it has seen, and then calls `require`.
+/// Whether a node has given all of a list. A command that claims absence or completeness prints
+/// what it has seen, and then calls `require`.
 enum Coverage: Comparable {
     case whole
     /// An earlier release does not say.

@@ -115,6 +115,16 @@ final class RegistryConnection: Sendable {
         return answer.code == -404 ? API.Listing() : try answer.decode(try answer.checked().tree)
     }
 
+    /// The addresses of the reachable bilibili nodes; none if the node does not tell.
+    func bilibiliNodes() -> [String] {
+        do {
+            let peers = try ask(.status).data(API.Status.self).nodes
+            return peers.filter { $0.isBilibili && $0.isReachable }.map(\.address)
+        } catch {
+            return []
+        }
+    }
+
     private func call(
         _ route: Route, _ fields: Fields, at node: Endpoint, milliseconds: Int, hold: Int?
     ) -> CallOutcome {

@@ -48,6 +48,9 @@ static const unsigned char orders_js[] = {
 static const unsigned char overview_js[] = {
 #embed "site/overview.js"
 };
+static const unsigned char panel_js[] = {
+#embed "site/panel.js"
+};
 static const unsigned char parts_js[] = {
 #embed "site/parts.js"
 };
@@ -77,6 +80,7 @@ static const dashboard_file files[] = {
     SCRIPT(nodes),
     SCRIPT(orders),
     SCRIPT(overview),
+    SCRIPT(panel),
     SCRIPT(parts),
     {"/style.css", "text/css; charset=utf-8", style_css, sizeof style_css},
     {"/icon.svg", "image/svg+xml", icon_svg, sizeof icon_svg},

@@ -123,7 +123,10 @@ package enum ViewWriter {
         out.append(#","state":"\#(instance.state.name)""#)
         out.append(#","causes":"#)
         out.append(list: instance.availability.causes.map { Array($0.name.utf8) })
-        out.append(#","failing_open":\#(instance.isFailingOpen)}"#)
+        out.append(#","failing_open":\#(instance.isFailingOpen),"explanation":"#)
+        let explanation = API.Presence(instance).causes().joined(separator: "; ")
+        out.append(quoted: explanation.utf8.span)
+        out.append("}")
     }
 
     /// The answer to polls: the applications with news, and the names of those that do not exist.

@@ -39,6 +39,36 @@ package struct Problem: Equatable, Sendable {
             default: .zero
             }
         }
+
+        /// Completes "It ends when".
+        package var ending: String {
+            switch self {
+            case .notReady: "the node is ready, or has stopped"
+            case .nameTaken: "each node has its own name"
+            case .peerUnreachable: "the peer responds, or is neither a seed nor registered"
+            case .peerRefusing: "the peer accepts a message"
+            case .peerRefused: "the node has refused no such write for 45 s"
+            case .peerUnsteady, .packetLoss: "the link has recovered"
+            case .peerBehind: "the nodes have caught up"
+            case .wrongClock: "the clocks agree"
+            case .storeFailing, .auditFailing: "the node can write the file"
+            case .storeLost:
+                "a peer has sent the whole registry, or you restore a backup or accept the loss"
+            case .cannotStart, .fileIgnored: "the node can use the file"
+            case .settingsDiffer: "both nodes run with the same settings"
+            case .expiring: "the node has read the renewed file"
+            case .evictionsPaused: "enough instances send heartbeats again, or are removed"
+            case .massTimeout: "most machines of the zone respond again"
+            case .appDown:
+                "an instance is serving, or when none is failing, unreachable or drained and "
+                    + "nobody has read the app for 15 minutes"
+            case .appDegraded: "at most half of the instances are failing or unreachable"
+            case .appFailingOpen: "enough instances are serving, or the mass time-out is over"
+            case .ruleIneffective: "the rule does what it says, or is gone"
+            case .instancesStranded: "a node is there, or the instances are gone"
+            case .maintenanceInherited: "the maintenance ends, or the instance leaves the machine"
+            }
+        }
     }
 
     package enum Severity: String, CaseIterable, Sendable { case critical, warning }
@@ -47,8 +77,9 @@ package struct Problem: Equatable, Sendable {
     /// A node, an app or a rule. With the kind, it tells the problem from all others.
     package let subject: String
     package let severity: Severity
-    /// What is wrong, and what to do. It is the same at all nodes that see the problem.
-    package let text: String
+    /// What is wrong, and what to do about it.
+    package let cause: String
+    package let remedy: String
     /// Whether no node should be restarted while the problem lasts.
     package let blocksRestart: Bool
     /// The app that a reader needs the right to read.
@@ -56,9 +87,12 @@ package struct Problem: Equatable, Sendable {
 
     package init(
         _ kind: Kind, _ subject: String, _ severity: Severity, blocksRestart: Bool = false,
-        app: AppKey? = nil, _ text: String
+        app: AppKey? = nil, _ cause: String, remedy: String
     ) {
-        (self.kind, self.subject, self.severity, self.text) = (kind, subject, severity, text)
+        (self.kind, self.subject, self.severity) = (kind, subject, severity)
+        (self.cause, self.remedy) = (cause, remedy)
         (self.blocksRestart, self.app) = (blocksRestart, app)
     }
+
+    package var text: String { "\(cause): \(remedy)" }
 }

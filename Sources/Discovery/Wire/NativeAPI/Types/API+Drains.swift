@@ -73,7 +73,7 @@ extension API.DrainReport {
 }
 
 extension API.Drain {
-    init(_ entry: DrainEntry) {
+    package init(_ entry: DrainEntry) {
         key = API.Key(entry.key)
         status = Int(entry.status?.rawValue ?? 0)
         reason = String(text: entry.drain.reason)

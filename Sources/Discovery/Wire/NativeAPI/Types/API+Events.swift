@@ -88,68 +88,6 @@ extension API {
             member("failing_open", &isFailingOpen, .sparse)
         }
     }
-
-    /// The present state of an instance. Releases before 1.3 have no liveness and no state.
-    package struct Presence: JSONRecord {
-        package var zone = ""
-        package var status = 0
-        package var liveness: String?
-        package var state: String?
-        package var hasShare = true
-        package var isDrained = false
-        package var isOverdue = false
-        package var silentMilliseconds: Int64 = 0
-        package var warning: Finding?
-        package var critical: Finding?
-        package var isPermanent = false
-        package var isUnlisted = false
-        package var isSuperseded = false
-        package var maintenance: String?
-        package var override: String?
-        /// The hostname of the machine's record that keeps the instance out.
-        package var machine: String?
-        package var split: String?
-        package var evacuation: String?
-        package var checker: String?
-
-        package init() {}
-
-        package mutating func map(_ member: inout JSONMembers) {
-            member("zone", &zone)
-            member("status", &status)
-            member("liveness", &liveness, .sparse)
-            member("state", &state, .sparse)
-            member("has_share", &hasShare, .optional)
-            member("drained", &isDrained)
-            member("overdue", &isOverdue)
-            member("silent_milliseconds", &silentMilliseconds)
-            member("warning", &warning, .sparse)
-            member("critical", &critical, .sparse)
-            member("permanent", &isPermanent, .sparse)
-            member("hidden", &isUnlisted, .sparse)
-            member("superseded", &isSuperseded, .sparse)
-            member("maintenance", &maintenance, .sparse)
-            member("override", &override, .sparse)
-            member("machine", &machine, .sparse)
-            member("split", &split, .sparse)
-            member("evacuation", &evacuation, .sparse)
-            member("checked_by", &checker, .sparse)
-        }
-    }
-
-    package struct Finding: JSONRecord {
-        package var reason = ""
-        package var node = ""
-        package var since = WallTime.epoch
-
-        package init() {}
-
-        package mutating func map(_ member: inout JSONMembers) {
-            member("reason", &reason)
-            member("node", &node)
-            member("since", &since)
-        }
-    }
 }
 
 extension API.Event {
@@ -191,36 +129,5 @@ extension API.Story {
         isSelfPreserving = report.isSelfPreserving
         unheard = report.unheard
         isFailingOpen = report.isFailingOpen
-    }
-}
-
-extension API.Presence {
-    fileprivate init(_ row: EventReport.Row) {
-        zone = API.Key(row.key).zone
-        status = Int(row.status.rawValue)
-        liveness = row.liveness.name
-        state = row.state.name
-        hasShare = row.hasShare
-        isDrained = row.isDrained
-        isOverdue = row.isOverdue
-        silentMilliseconds = row.silence / TimeSpan.millisecond
-        if let health = row.health {
-            var finding = API.Finding()
-            finding.reason = String(text: health.reason.text)
-            finding.node = String(text: health.observer)
-            finding.since = WallTime(health.since.rawValue)
-            if health.state == .critical { critical = finding } else { warning = finding }
-        }
-        isPermanent = row.isPermanent
-        (isUnlisted, isSuperseded) = (row.isHidden, row.isSuperseded)
-        maintenance = row.orders.maintenance.map { String(text: $0) }
-        override = row.orders.override.map { String(text: $0) }
-        machine = row.machineRecord.map { API.Key($0).hostname }
-        if row.exclusion?.kind == .split {
-            split = row.exclusion?.name
-        } else {
-            evacuation = row.exclusion?.name
-        }
-        checker = row.checker
     }
 }

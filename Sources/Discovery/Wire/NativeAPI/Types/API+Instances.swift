@@ -103,6 +103,8 @@ extension API {
         /// All that keeps the instance out of traffic; nil if the node does not say.
         package var causes: [String]?
         package var isFailingOpen = false
+        /// The causes in words. Nil before release 1.6.
+        package var explanation: String?
 
         package init() {}
 
@@ -114,6 +116,7 @@ extension API {
             member("state", &state)
             member("causes", &causes, .sparse)
             member("failing_open", &isFailingOpen, .optional)
+            member("explanation", &explanation, .sparse)
         }
     }
 

@@ -23,6 +23,8 @@ extension API {
 
     /// The data of `status`.
     package struct Status: JSONRecord {
+        /// Whether the node has started empty, and providers may still have to register again.
+        package var isFilling = false
         /// How many of `moreProblems` forbid a restart. Release 1.4 does not say.
         package var moreBlocking: Int?
         /// How many problems are left out.
@@ -34,6 +36,7 @@ extension API {
         package init() {}
 
         package mutating func map(_ member: inout JSONMembers) {
+            member("filling", &isFilling, .sparse)
             member("more_blocking", &moreBlocking, .sparse)
             member("more_problems", &moreProblems)
             member("nodes", &nodes)
@@ -68,7 +71,12 @@ extension API {
     }
 
     package struct Problem: JSONRecord {
+        package var app: AppName?
         package var blocksRestart = false
+        /// The two parts of `text`, and when the problem ends. Empty before release 1.6.
+        package var cause = ""
+        package var remedy = ""
+        package var ends = ""
         package var kind = ""
         package var severity = ""
         package var subject = ""
@@ -77,8 +85,12 @@ extension API {
         package init() {}
 
         package mutating func map(_ member: inout JSONMembers) {
+            member("app", &app, .sparse)
             member("blocks_restart", &blocksRestart)
+            member("cause", &cause, .sparse)
+            member("ends", &ends, .sparse)
             member("kind", &kind)
+            member("remedy", &remedy, .sparse)
             member("severity", &severity)
             member("subject", &subject)
             member("text", &text)
@@ -98,7 +110,9 @@ extension API.Node {
 
 extension API.Problem {
     package init(_ problem: Problem) {
+        app = problem.app.map(API.AppName.init)
         blocksRestart = problem.blocksRestart
+        (cause, remedy, ends) = (problem.cause, problem.remedy, problem.kind.ending)
         kind = problem.kind.rawValue
         severity = problem.severity.rawValue
         subject = problem.subject

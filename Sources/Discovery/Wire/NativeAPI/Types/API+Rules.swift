@@ -10,6 +10,8 @@ extension API {
         package var spilling: [String] = []
         /// Each begins with the name of a rule.
         package var warnings: [String] = []
+        /// The app of each warning. Empty before release 1.6.
+        package var warnedApps: [AppName] = []
 
         package init() {}
 
@@ -19,6 +21,7 @@ extension API {
             member("orders", &rules)
             member("spilling", &spilling)
             member("warnings", &warnings, .sparse)
+            member("warned_apps", &warnedApps, .sparse)
         }
     }
 
@@ -162,6 +165,7 @@ extension API.Rules {
         rules = listing.entries.prefix(countMax).map(API.Rule.init)
         spilling = listing.spilling.map { String(text: $0) }
         warnings = Array(listing.warnings.prefix(countMax))
+        warnedApps = listing.faults.prefix(countMax).map { API.AppName($0.app) }
     }
 
     /// Only the rules of single apps, because the other rules have counts that cover all apps.
@@ -217,11 +221,7 @@ extension API.Maintenance {
         machine = String(text: maintenance.machine)
         excluded = maintenance.services.count
         begin = record.registered
-        let checks = Array(record.content.value(for: MachineRecords.fixedChecksKey) ?? [])
-        do {
-            reason = try JSONTree.read(checks.span, "the checks").items.first?["notes"].text ?? ""
-        } catch {
-            reason = ""
-        }
+        let checks = record.content.json(for: MachineRecords.fixedChecksKey)
+        reason = checks.items.first?["notes"].text ?? ""
     }
 }

@@ -108,13 +108,12 @@ function content() {
 /** @type {() => Element} */
 function nodeLine() {
     const { data } = shown;
-    const parts = [
-        data?.node,
-        ...(data?.envs ?? []).map((env) =>
-            h("a", { href: link({ env }), "aria-current": env === data.env ? "true" : null }, env)),
-        isLoggedIn() && h("a", { id: "logout", href: "#/" }, "Log out"),
-    ].filter(Boolean);
-    return h("p", { id: "node" }, parts.map((part, index) => [index > 0 && " · ", part]));
+    return h("div", { id: "node" },
+        data?.envs && h("nav", { class: "filter", "aria-label": "Env" }, h("small", null, "Env:"),
+            [...new Set([...data.envs, data.env])].sort().map((env) =>
+                h("a", { href: link({ env }), "aria-current": env === data.env && "true" }, env))),
+        data && h("span", null, `Node ${data.node}`),
+        isLoggedIn() && h("a", { id: "logout", href: "#/" }, "Log out"));
 }
 
 /** @type {() => void} */

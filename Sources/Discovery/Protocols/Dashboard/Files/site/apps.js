@@ -12,7 +12,7 @@ const conditions = { down: "down", failing_open: "fails open" };
 
 /** @type {(app: AppRow) => Element} */
 const row = (app) =>
-    h("tr", { "data-key": app.id, class: app.condition === "well" ? null : "broken" },
+    h("tr", { "data-key": app.id, class: conditions[app.condition] ? "broken" : null },
         h("th", { scope: "row" }, appLink(app.id),
             app.isSplit && [" ", h("span", { class: "tag" }, "split")],
             app.found.length > 0 && h("small", null, " ", app.found.join(", "))),
@@ -21,13 +21,14 @@ const row = (app) =>
             conditions[app.condition] && badge("critical", conditions[app.condition]),
             exceptions(app.counts), app.cause && h("small", { class: "reason" }, app.cause)),
         h("td", { class: "wide" },
-            app.zones.map(([zone, count]) => `${number(count)} in ${zone}`).join(", ")),
+            [...app.zones].sort().map(([zone, count]) => `${number(count)} in ${zone}`).join(", ")),
         h("td", { class: "wide" }, app.versions.map(([version]) => version || "none").join(", ")));
 
 /** @type {(apps: AppRow[]) => Element} */
 export const appTable = (apps) =>
     table("Apps",
-        [["App"], ["Serving", "n"], ["Problems"], ["Zones", "wide"], ["Versions", "wide"]],
+        [["App"], ["Instances serving", "n"], ["Other instances"], ["All instances", "wide"],
+            ["Versions", "wide"]],
         apps.map(row));
 
 /** @type {(data: {total: number, filters: Counts, apps: AppRow[], showsAllApps: boolean})
@@ -37,7 +38,7 @@ export function appsPage({ total, filters, apps, showsAllApps }) {
     const none = isFiltered || !showsAllApps ? "No app matches." : "Nothing is registered yet.";
     return [
         h("h1", null, many(total, "app")),
-        stateFilter(filters, ["overdue"]),
+        stateFilter("Apps, by the states of their instances", filters, ["overdue"]),
         apps.length ? appTable(apps) : h("p", { class: "lead" }, none),
         rest(total, apps.length),
     ];

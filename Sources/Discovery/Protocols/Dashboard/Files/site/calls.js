@@ -78,5 +78,5 @@ export function calls(id, consumers, dependencies) {
             arrows(left.length, true),
             h("b", { title: id }, id),
             arrows(right.length, false),
-            column("Calls", right, dependencies ? "no call seen" : "…")));
+            column("Calls", right, dependencies ? "no lookup seen" : "…")));
 }

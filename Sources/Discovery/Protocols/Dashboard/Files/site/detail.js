@@ -10,18 +10,18 @@ import { orders, subsets, traffic } from "./orders.js";
 import { badge, h, many, number } from "./parts.js";
 
 /** @typedef {import("./consumers.js").Report} Report */
-/** @typedef {import("./instances.js").App & {isFailingOpen: boolean, traffic: object[],
- *     subsets: object, steering: import("./orders.js").Steering,
+/** @typedef {import("./instances.js").App & {isDown: boolean, isFailingOpen: boolean,
+ *     traffic: object[], subsets: object, steering: import("./orders.js").Steering,
  *     events: import("./events.js").Event[]}} App */
 
 const failingOpen =
     "Too few instances are known to be healthy, so unreachable instances stay listed.";
 
 /** @type {(app: App) => unknown[]} */
-const summary = ({ id, counts, isFailingOpen }) => [
+const summary = ({ id, counts, isDown, isFailingOpen }) => [
     h("h1", null, id),
     h("p", { class: "lead" },
-        !counts.serving && !isFailingOpen && badge("critical", "down"),
+        isDown && badge("critical", "down"),
         `${many(counts.serving, "instance")} of ${number(sum(counts))} serving. `,
         exceptions(counts)),
     isFailingOpen
@@ -31,7 +31,7 @@ const summary = ({ id, counts, isFailingOpen }) => [
 /** @type {(app: App) => Element} */
 const requests = (app) =>
     h("section", { "data-key": "requests" }, h("h2", null, "Where requests go"),
-        subsets(app.subsets), app.traffic.map((row) => traffic(row, app.steering)));
+        traffic(app.traffic, app.steering), subsets(app.subsets));
 
 /**
  * @type {(app: App, reports: {consumers?: Report, dependencies?: Report}, dataAge: number)

@@ -24,25 +24,28 @@ export const exceptions = (counts) =>
         .map((state) => badge(state, `${number(counts[state])} ${state}`));
 
 /**
- * Each choice is a value of the parameter `name`, its text, and perhaps a count.
- * @type {(label: string, name: string, choices: [string, string, number?][]) => Element}
+ * Each choice is a value of the parameter `name`, its text, and perhaps a count. `caption` says
+ * what the counts count.
+ * @type {(label: string, name: string, choices: [string, string, number?][], caption?: string)
+ *     => Element}
  */
-export const filter = (label, name, choices) =>
-    h("nav", { class: "filter", "aria-label": label }, choices.map(([value, text, count]) =>
-        h("a", { href: link({ [name]: value }), "data-key": value,
-            "aria-current": (place.query.get(name) ?? "") === value ? "true" : null },
-        text, count > 0 && [" ", h("b", null, number(count))])));
+export const filter = (label, name, choices, caption) =>
+    h("nav", { class: "filter", "aria-label": label }, caption && h("small", null, `${caption}:`),
+        choices.map(([value, text, count]) =>
+            h("a", { href: link({ [name]: value }), "data-key": value,
+                "aria-current": (place.query.get(name) ?? "") === value ? "true" : null },
+            text, count > 0 && [" ", h("b", null, number(count))])));
 
 /**
  * Offers the states that have a count, the chosen state, and those of `always`.
- * @type {(counts: Counts, always?: string[]) => Element | false}
+ * @type {(caption: string, counts: Counts, always?: string[]) => Element | false}
  */
-export function stateFilter(counts, always = []) {
+export function stateFilter(caption, counts, always = []) {
     const chosen = place.query.get("only");
     const offered = [...troubles, "serving"]
         .filter((state) => counts[state] || state === chosen || always.includes(state));
     return Boolean(chosen || offered.length > 1) && filter("State", "only",
-        [["", "All"], ...offered.map((state) => [state, state, counts[state]])]);
+        [["", "All"], ...offered.map((state) => [state, state, counts[state]])], caption);
 }
 
 /**

@@ -25,7 +25,8 @@ function differences(peer) {
 const row = (node, index) =>
     h("tr", { "data-key": node.address, class: node.reachable ? null : "broken" },
         h("th", { scope: "row" }, breakable(node.name ?? "not registered"),
-            h("small", { class: "reason address" }, node.address)),
+            h("small", { class: "reason address" }, node.address),
+            h("small", { class: "reason narrow" }, node.zone)),
         h("td", { class: "wide" }, node.zone),
         h("td", null, node.bilibili ? "bilibili" : node.version),
         h("td", null, index === 0 ? "this node"
@@ -35,21 +36,21 @@ const row = (node, index) =>
 
 /**
  * The totals are only for a token that may read all apps.
- * @type {(data: {status: {nodes: Member[]}, node: string, zone: string, showsAllApps: boolean,
- *     instances?: number, polls?: number, drains?: number, unsaved?: number}) => unknown[]}
+ * @type {(data: {status: {nodes: Member[]}, node: string, zone: string,
+ *     totals?: {instances: number, polls: number, drains: number, unsaved: number}}) => unknown[]}
  */
 export function nodesPage(data) {
-    const all = data.status.nodes;
+    const { totals, status: { nodes: all } } = data;
     const lost = all.filter((node) => !node.reachable);
     const title = all.length === 1 ? "This node is alone"
         : `${many(all.length, "node")}, ${lost.length || "none"} unreachable`;
     return [
         h("h1", null, lost.length > 0 && mark("critical"), title),
         h("p", { class: "lead" },
-            data.showsAllApps && `${data.node} in ${data.zone} holds `
-                + `${many(data.instances, "instance")} and ${many(data.polls, "long poll")}. `,
-            data.drains > 0 && `${many(data.drains, "instance")} drained. `,
-            data.unsaved > 0 && `Its store is ${many(data.unsaved, "record")} behind. `,
+            totals && `${data.node} in ${data.zone} holds `
+                + `${many(totals.instances, "instance")} and ${many(totals.polls, "long poll")}. `,
+            totals?.drains > 0 && `${many(totals.drains, "instance")} drained. `,
+            totals?.unsaved > 0 && `Its store is ${many(totals.unsaved, "record")} behind. `,
             all.length > 1 && ["The table is this node's view. ",
                 h("code", null, "discovery status"), " asks all nodes."]),
         table("Nodes",

@@ -1,6 +1,6 @@
 // The overview: is anything wrong, and where?
 
-import { appLink, breakable, link, place, to, toApp } from "./address.js";
+import { appLink, link, place, to, toApp } from "./address.js";
 import { appTable } from "./apps.js";
 import { history } from "./events.js";
 import { exceptions, serving, sum, table, troubles } from "./lists.js";
@@ -9,7 +9,8 @@ import { badge, h, many, mark, number } from "./parts.js";
 
 /** @typedef {import("./lists.js").Counts} Counts */
 /** @typedef {import("./nodes.js").Member} Member */
-/** @typedef {{kind: string, subject: string, severity: string, text: string}} Problem */
+/** @typedef {{kind: string, subject: string, severity: string, cause: string, remedy: string,
+ *     ends: string, app?: {env: string, appid: string}}} Problem */
 /** @typedef {{name: string, counts?: Counts, ages?: number[]}} Zone */
 /** @typedef {{env: string, showsAllApps: boolean, apps: number, counts: Counts, zones: Zone[],
  *     status: {nodes: Member[], problems: Problem[], more_problems: number},
@@ -19,16 +20,15 @@ import { badge, h, many, mark, number } from "./parts.js";
 
 const problemsMax = 6;
 
-/**
- * The subject of a problem with an app is `ENV/APPID`. Its link replaces the command to run.
- * @type {(problem: Problem) => unknown}
- */
-function problemText({ kind, subject, text }) {
-    if (!kind.startsWith("app_")) return text;
-    const [env, ...id] = subject.split("/");
-    return [h("a", { class: "name", href: toApp(id.join("/"), { env }) }, breakable(subject)),
-        text.slice(subject.length).replace(/: discovery .*/, "")];
-}
+/** The page of the app takes the place of the command that these problems recommend. */
+const explainedByApp = ["app_down", "app_degraded"];
+
+/** @type {(problem: Problem) => unknown[]} */
+const problemText = ({ kind, app, cause, remedy, ends }) => [
+    app ? h("a", { class: "name", href: toApp(app.appid, { env: app.env }) }, cause) : cause,
+    !explainedByApp.includes(kind) && `: ${remedy}`,
+    h("small", { class: "reason" }, `It ends when ${ends}.`),
+];
 
 /** @type {(status: Overview["status"]) => unknown[]} */
 function problems({ problems: all, more_problems: omitted }) {
@@ -69,6 +69,9 @@ function headline({ counts, env, showsAllApps }) {
 /** @type {(nodes: Member[]) => string} */
 const reachable = (nodes) => `${nodes.filter((node) => node.reachable).length} of ${nodes.length}`;
 
+/** @type {(count: number) => string} */
+const noun = (count) => (count === 1 ? "instance" : "instances");
+
 /** @type {(href: string, value: string, text: unknown) => Element} */
 const fact = (href, value, text) => h("a", { href }, h("b", null, value), text);
 
@@ -77,9 +80,11 @@ const facts = ({ status, apps, counts }) =>
     h("div", { class: "facts", "data-key": "facts" },
         fact(to("/nodes"), reachable(status.nodes), "nodes reachable"),
         fact(to("/apps"), number(apps), apps === 1 ? "app" : "apps"),
-        fact(to("/apps"), number(counts.serving), "serving"),
+        fact(to("/apps"), number(counts.serving), `serving ${noun(counts.serving)}`),
         troubles.filter((state) => counts[state]).map((state) =>
-            fact(to("/apps", { only: state }), number(counts[state]), [mark(state), state])));
+            fact(to("/apps", { only: state }), number(counts[state]),
+                [mark(state), state === "warning" ? `${noun(counts[state])} with a warning`
+                    : `${state} ${noun(counts[state])}`])));
 
 /** @type {(zone: Zone, all: Member[]) => Element} */
 function zoneRow({ name, counts }, all) {
@@ -99,7 +104,8 @@ function zoneTable({ zones, status }) {
     const all = new Map([...status.nodes.map(({ zone }) => [zone, { name: zone }]),
         ...zones.map((zone) => [zone.name, zone])]);
     return h("section", { "data-key": "zones" }, h("h2", null, "Zones"),
-        table("Zones", [["Zone"], ["Nodes reachable", "n"], ["Serving", "n"], ["Problems"]],
+        table("Zones",
+            [["Zone"], ["Nodes reachable", "n"], ["Instances serving", "n"], ["Other states"]],
             [...all.keys()].sort().map((name) => zoneRow(all.get(name), status.nodes))));
 }
 
@@ -112,7 +118,7 @@ const troubledApps = ({ apps, total }) =>
 /** @type {(empty: Overview["empty"]) => Element} */
 const retiredApps = ({ names, total }) =>
     h("p", { class: "lead", "data-key": "retired" },
-        "Without an instance since today or yesterday, and not read at this node: ",
+        "These apps have lately lost their last instance, and nobody reads them at this node: ",
         names.map((id, index) => [index > 0 && ", ", appLink(id)]),
         total > names.length && ` and ${number(total - names.length)} more`);
 
@@ -129,7 +135,7 @@ function pulse({ name, ages }) {
     });
     return h("div", { class: "zone", "data-key": name },
         h("p", null, h("b", null, name), " ",
-            h("small", null, overdue ? `${number(overdue)} overdue` : "all renew")),
+            h("small", null, overdue ? `${number(overdue)} overdue` : "no heartbeat is overdue")),
         h("svg", { class: "pulse", role: "img", viewBox: "0 0 100 40", preserveAspectRatio: "none",
             "aria-label": `${name}: ${many(overdue, "instance")} overdue` }, bars),
         h("p", { class: "scale", "aria-hidden": "true" },

@@ -68,14 +68,15 @@ const shapes = {
     registered: "M5 2h2v3h3v2h-3v3h-2v-3h-3v-2h3z",
     cancelled: "M2 5h8v2h-8z",
     changed: "M6 1l5 5-5 5-5-5z",
+    evacuated: "M1 4.5h5v-3l5 4.5-5 4.5v-3h-5z",
+    excluded: "M8 1h2.5l-6.5 10h-2.5z",
 };
 Object.assign(shapes, {
     evicted: shapes.overdue, refused: shapes.overdue, moved: shapes.changed,
     undrained: shapes.up, drain_ended: shapes.up, recovered: shapes.up,
     warning: "M5 1h2v6.5h-2zM5 9h2v2h-2z", passing: shapes.up,
     serving: shapes.up, failing: shapes.critical, unreachable: shapes.critical,
-    unknown: shapes.overdue, evacuated: shapes.drained, excluded: shapes.drained,
-    rule_set: shapes.drained, exempted: shapes.overdue, exemption_ended: shapes.drained,
+    unknown: shapes.overdue, exempted: shapes.overdue,
     rule_cleared: shapes.up, rule_expired: shapes.up,
 });
 

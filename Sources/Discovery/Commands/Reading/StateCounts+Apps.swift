@@ -1,26 +1,18 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// How many instances are in each `InstanceState`, in words.
-struct StateTally {
-    /// One for each instance.
-    private let states: [String]
-
-    /// Such as "8 failing, 2 drained".
-    var text: String {
-        InstanceState.allCases.compactMap { state in
-            let count = states.count { $0 == state.name }
-            return count > 0 ? "\(count) \(state.name)" : nil
-        }.joined(separator: ", ")
-    }
-
+extension StateCounts {
     /// By appid, for the apps that have instances. `zone`: nil for all.
     static func all(
         of appIDs: [String], env: String, zone: String? = nil, at registry: RegistryConnection
-    ) throws(CommandFailure) -> [String: StateTally] {
+    ) throws(CommandFailure) -> [String: StateCounts] {
         let fields = [("env", env), ("zone", zone ?? "")] + appIDs.map { ("appid", $0) }
         return Dictionary(grouping: try registry.listing(fields).rows, by: \.instance.key.appid)
-            .mapValues { StateTally(states: $0.map(\.standing.state)) }
+            .mapValues { rows in
+                InstanceState.allCases.reduce(into: StateCounts()) { counts, state in
+                    counts.add(Int32(rows.count { $0.standing.state == state.name }), to: state)
+                }
+            }
     }
 
     /// Says why a read has found no instance of these apps. `zone`: nil for all.
