@@ -5,43 +5,48 @@ import PackageDescription
 
 /// The APIs of a node, each a folder of Sources/Discovery/Protocols.
 let protocols: [Target] = [
-    api("NativeAPI", uses: ["OpenAPIFile"], exclude: ["Files"]),
+    api("NativeAPI", uses: ["CDiscoveryOpenAPI"], exclude: ["Files"]),
     api("Consul", uses: ["DiscoveryFilter"]),
-    api("Dashboard", uses: ["DashboardFiles", "DiscoveryNativeAPI"], exclude: ["Files"]),
+    api("Dashboard", uses: ["CDiscoveryDashboard", "DiscoveryNativeAPI"], exclude: ["Files"]),
     api("DNS", uses: ["DiscoveryConsul"]),
     api("Envoy"),
-    api("Eureka", uses: ["CExpat"]),
+    api("Eureka", uses: ["CDiscoveryExpat"]),
     api("Prometheus"),
 ]
 
+// A target's name must be unique among all packages of a dependent, and SwiftPM has no alias for a
+// C target. So the names of C targets begin with CDiscovery.
 let program: [Target] = [
     // libevent_extra holds evhttp; the module map adds event_core. Never link plain `event` too: on
     // Debian it is a second copy of the same library.
     .systemLibrary(
         name: "CLibevent", pkgConfig: "libevent_extra", providers: [.apt(["libevent-dev"])]),
-    .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
+    .systemLibrary(
+        name: "CDiscoverySQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
     // TLS, and hashes of tokens.
-    .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-    .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+    .systemLibrary(
+        name: "CDiscoveryOpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(name: "CDiscoveryZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     // Asks the name servers directly. Swift's module for glibc lacks resolv.h.
-    .target(name: "CResolver"),
+    .target(name: "CDiscoveryResolver"),
     // Signal handlers, which cannot be written in Swift.
-    .target(name: "CCrash"),
+    .target(name: "CDiscoveryCrash"),
     // HTTP/2, for gRPC.
     .systemLibrary(
-        name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
+        name: "CDiscoveryNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
     // Reads the XML of Eureka's clients. XMLCoder would bring all of Foundation.
-    .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
+    .systemLibrary(
+        name: "CDiscoveryExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
     // The library's HTTP without its trait. `pkgConfig` would link it with the trait too.
     .systemLibrary(name: "CDiscoveryCurl"),
     // TOML, with the headers of toml++ (libtomlplusplus-dev).
-    .target(name: "CTOML"),
+    .target(name: "CDiscoveryTOML"),
     // The pages of the dashboard and the OpenAPI file, as bytes of the program.
     .target(
-        name: "DashboardFiles", path: "Sources/Discovery/Protocols/Dashboard/Files",
+        name: "CDiscoveryDashboard", path: "Sources/Discovery/Protocols/Dashboard/Files",
         exclude: ["site"]),
     .target(
-        name: "OpenAPIFile", path: "Sources/Discovery/Protocols/NativeAPI/Files",
+        name: "CDiscoveryOpenAPI", path: "Sources/Discovery/Protocols/NativeAPI/Files",
         exclude: ["openapi.json"]),
 
     // docs/internals/architecture.md describes these modules.
@@ -52,8 +57,13 @@ let program: [Target] = [
     module("Wire", uses: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"]),
     module("Filter"),
     module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
-    module("Store", uses: ["CSQLite", "DiscoveryCore", "DiscoveryWire"]),
-    module("HTTP", uses: ["CLibevent", "CNghttp2", "COpenSSL", "CResolver", "CZlib"]),
+    module("Store", uses: ["CDiscoverySQLite", "DiscoveryCore", "DiscoveryWire"]),
+    module(
+        "HTTP",
+        uses: [
+            "CLibevent", "CDiscoveryNghttp2", "CDiscoveryOpenSSL", "CDiscoveryResolver",
+            "CDiscoveryZlib",
+        ]),
     module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"]),
     module(
         "ProtocolKit",
@@ -62,8 +72,8 @@ let program: [Target] = [
         "Server",
         uses: [
             "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
-            "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "CCrash", "COpenSSL",
-            "CTOML",
+            "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "CDiscoveryCrash",
+            "CDiscoveryOpenSSL", "CDiscoveryTOML",
         ] + protocols.map { .byName(name: $0.name) }),
     module(
         "Commands",
@@ -96,14 +106,18 @@ let libraries: [Target] = [
 
 let testSupport: [Target] = [
     .target(
-        name: "TestSupport", dependencies: ["DiscoveryCore", "CNghttp2", "COpenSSL", "CZlib"],
+        name: "TestSupport",
+        dependencies: [
+            "DiscoveryCore", "CDiscoveryNghttp2", "CDiscoveryOpenSSL", "CDiscoveryZlib",
+        ],
         path: "Tests/Support/TestSupport", swiftSettings: .strict),
     .target(
-        name: "ProcessSupport", dependencies: ["TestSupport", "COpenSSL", "DiscoveryShared"],
+        name: "ProcessSupport",
+        dependencies: ["TestSupport", "CDiscoveryOpenSSL", "DiscoveryShared"],
         path: "Tests/Support/ProcessSupport", swiftSettings: .strict),
     .target(
         name: "Simulator",
-        dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "CZlib"],
+        dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "CDiscoveryZlib"],
         path: "Tests/Simulation/Simulator", exclude: ["README.md"], swiftSettings: .strict),
 ]
 

@@ -1,4 +1,4 @@
-internal import CSQLite
+internal import CDiscoverySQLite
 internal import Glibc
 
 /// A connection to an SQLite database, as far as the store needs one. One thread at a time.

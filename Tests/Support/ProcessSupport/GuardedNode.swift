@@ -1,4 +1,4 @@
-import COpenSSL
+import CDiscoveryOpenSSL
 import DiscoveryShared
 import TestSupport
 

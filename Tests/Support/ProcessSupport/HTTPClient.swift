@@ -1,4 +1,4 @@
-import COpenSSL
+import CDiscoveryOpenSSL
 import Foundation
 import TestSupport
 

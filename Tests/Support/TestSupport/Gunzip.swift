@@ -1,4 +1,4 @@
-internal import CZlib
+internal import CDiscoveryZlib
 
 /// Reads one gzip member as a client does.
 package struct Gunzip {

@@ -1,4 +1,4 @@
-import CNghttp2
+import CDiscoveryNghttp2
 
 /// A frame of HTTP/2, written by hand so that it can be wrong.
 package struct Frame {

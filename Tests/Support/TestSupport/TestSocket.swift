@@ -1,4 +1,4 @@
-import COpenSSL
+import CDiscoveryOpenSSL
 import Glibc
 
 /// A blocking connection on loopback. Every wait has a limit, so that a failing test ends.

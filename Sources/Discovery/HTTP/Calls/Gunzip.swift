@@ -1,4 +1,4 @@
-internal import CZlib
+internal import CDiscoveryZlib
 
 extension CallReply {
     /// The body without its gzip encoding, if it has one. Nil if that is broken, or would make more

@@ -1,4 +1,4 @@
-internal import CZlib
+internal import CDiscoveryZlib
 
 /// Compresses pieces of bodies, each by itself, so that any sequence of them is one deflate stream.
 ///

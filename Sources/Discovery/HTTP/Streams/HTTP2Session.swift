@@ -1,4 +1,4 @@
-internal import CNghttp2
+internal import CDiscoveryNghttp2
 
 /// A field of a head or of trailers. The name is in lower case.
 typealias HTTP2Field = (name: String, value: String)

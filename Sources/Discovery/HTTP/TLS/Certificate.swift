@@ -1,4 +1,4 @@
-internal import COpenSSL
+internal import CDiscoveryOpenSSL
 
 /// A certificate with its key: what a listener shows to clients over TLS.
 package final class Certificate: Sendable {

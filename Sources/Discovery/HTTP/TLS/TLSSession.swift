@@ -1,4 +1,4 @@
-internal import COpenSSL
+internal import CDiscoveryOpenSSL
 internal import Glibc
 
 /// Encrypts what one socket sends and receives. Loop thread only.

@@ -1,4 +1,4 @@
-internal import COpenSSL
+internal import CDiscoveryOpenSSL
 internal import Glibc
 
 /// When, and for what, all certificates of a chain are valid. Times are seconds since 1970.

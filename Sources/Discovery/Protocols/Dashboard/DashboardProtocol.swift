@@ -1,4 +1,4 @@
-internal import DashboardFiles
+internal import CDiscoveryDashboard
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryNativeAPI

@@ -1,4 +1,4 @@
-internal import CExpat
+internal import CDiscoveryExpat
 internal import DiscoveryCore
 internal import DiscoveryWire
 

@@ -1,8 +1,8 @@
+internal import CDiscoveryOpenAPI
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 package import DiscoveryWire
-internal import OpenAPIFile
 
 /// The API of bilibili/discovery, with this project's additions and the exchange between nodes.
 /// Its bytes are read and written in `Wire`, because peers, commands and the library use them too.

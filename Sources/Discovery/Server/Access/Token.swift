@@ -1,4 +1,4 @@
-internal import COpenSSL
+internal import CDiscoveryOpenSSL
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import FoundationEssentials

@@ -1,4 +1,4 @@
-internal import CTOML
+internal import CDiscoveryTOML
 
 /// A parsed TOML text, as deep as settings go: keys at the top, and the keys of tables.
 struct TOMLDocument {

@@ -1,4 +1,4 @@
-internal import CCrash
+internal import CDiscoveryCrash
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit

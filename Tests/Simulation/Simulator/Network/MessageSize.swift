@@ -1,4 +1,4 @@
-import CZlib
+import CDiscoveryZlib
 import DiscoveryCore
 import DiscoveryGoNodes
 import DiscoveryWire
