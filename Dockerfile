@@ -11,7 +11,8 @@ RUN /setup/sources.sh "$MIRROR" && /setup/deps.sh make && /setup/deps.sh
 COPY . .
 # `profiled` gives a faster program, and takes twice as long.
 ARG TARGET=build
-RUN make "$TARGET" && strip --strip-unneeded -o /discovery .build/release/discovery
+# The symbols stay, so that addr2line can name the frames of a crash.
+RUN make "$TARGET" && strip --strip-debug -o /discovery .build/release/discovery
 
 FROM ${RUN_IMAGE}
 ARG MIRROR=

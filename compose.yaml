@@ -16,8 +16,7 @@ x-container: &container
 
 x-node: &node
   <<: *container
-  # The nodes find each other through node1, whose name exists before theirs.
-  command: [serve, --config, /demo/node.toml, --node, "node1:7171"]
+  command: [serve, --config, /demo/node.toml]
 
 x-provider: &provider
   <<: *container
@@ -28,6 +27,8 @@ services:
   node1:
     <<: *node
     build: .
+    # Otherwise the demo would keep running the old program after an update of the sources.
+    pull_policy: build
     hostname: node1
     depends_on: []
     ports:
