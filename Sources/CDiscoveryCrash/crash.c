@@ -21,6 +21,7 @@
 
 static atomic_flag has_crashed = ATOMIC_FLAG_INIT;
 static atomic_int traced_count;
+static atomic_int crash_signal;
 
 static void write_backtrace(void) {
     char line[32] = "thread ";
@@ -62,13 +63,29 @@ static void trace_other_threads(void) {
     }
 }
 
+static void give_up(int number) {
+    (void)number;
+    _exit(128 + crash_signal);
+}
+
+// A log that nobody reads must not keep a crashed node's ports open. The first process of a
+// container gets no signal without a handler, and the other threads may all block the alarm.
+static void limit_time(void) {
+    sigset_t alarms;
+    sigemptyset(&alarms);
+    sigaddset(&alarms, SIGALRM);
+    signal(SIGALRM, give_up);
+    pthread_sigmask(SIG_UNBLOCK, &alarms, NULL);
+    alarm(SECONDS_MAX);
+}
+
 static void report(int number) {
     // A second thread that crashes waits to be traced.
     if (atomic_flag_test_and_set(&has_crashed)) {
         for (;;) pause();
     }
-    // A log that nobody reads must not keep a crashed node's ports open.
-    alarm(SECONDS_MAX);
+    crash_signal = number;
+    limit_time();
     write_backtrace();
     trace_other_threads();
     signal(number, SIG_DFL);
