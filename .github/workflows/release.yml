@@ -15,7 +15,7 @@ jobs:
       image: swift:6.3-bookworm
       options: --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - name: Install make
         run: config/deps.sh make
       - run: make test-all DISCOVERY_STRICT=1
