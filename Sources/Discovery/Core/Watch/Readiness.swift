@@ -29,7 +29,7 @@ struct Readiness {
     private var emptyStartEnd: Instant
     /// Whether a client has shown that it knows more than the node.
     private var isBehindClients = false
-    /// Whether a client was given a catalog with an app, and so has a reason to ask for deltas.
+    /// Whether a client was given a catalog that is a reason to ask for deltas.
     private var hasGivenCatalog = false
     /// Whether each peer is reachable and has been compared with. Kept up only until `isComplete`.
     var isInStepWithPeers = false
@@ -155,7 +155,7 @@ struct Readiness {
         if isFromBefore(known, present: present) { isBehindClients = true }
     }
 
-    mutating func noteCatalogGiven(hasApp: Bool) { hasGivenCatalog = hasGivenCatalog || hasApp }
+    mutating func noteCatalogGiven() { hasGivenCatalog = true }
 
     /// A client that asks for changes holds a catalog.
     mutating func noteChangesWanted() { if !hasGivenCatalog { isBehindClients = true } }

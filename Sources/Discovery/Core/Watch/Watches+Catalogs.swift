@@ -4,16 +4,17 @@ extension Watches {
 
     /// Gives the catalog, or parks the query and returns nil.
     mutating func readCatalog(
-        _ id: RequestID, of env: [UInt8], since known: Int64, _ wait: Query.Wait?,
+        _ id: RequestID, of env: [UInt8], since known: Int64, _ query: Query,
         _ registry: Registry, in step: inout Step
     ) -> Outcome? {
-        if isStopping, wait?.options.contains(.endsWithList) == false { return .stopping }
+        if isStopping, query.wait?.options.contains(.endsWithList) == false { return .stopping }
         if readiness.isProtected { return .notReady }
         let (index, now) = (catalogs.ensure(env), step.now)
         defer { catalogs.tidy(index) }
-        guard let wait else {
+        guard let wait = query.wait else {
             if isWithheld(index, from: 0, registry, at: now) { return .notReady }
-            readiness.noteCatalogGiven(hasApp: catalogs.hasApp(index, besides: nodesApp(registry)))
+            let hasApp = catalogs.hasApp(index, besides: nodesApp(registry))
+            if hasApp || query.leadsToChanges { readiness.noteCatalogGiven() }
             return catalog(index, registry, at: now)
         }
         let latest = catalogs.latest(index)

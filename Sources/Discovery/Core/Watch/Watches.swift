@@ -187,7 +187,7 @@ struct Watches {
         case .catalog(let env, _) where query.isOfProvider:
             return readCatalogAsItIs(of: env, registry, at: step.now)
         case .catalog(let env, let latest):
-            return readCatalog(id, of: env, since: latest, query.wait, registry, in: &step)
+            return readCatalog(id, of: env, since: latest, query, registry, in: &step)
         case .changes(let env): return readChanges(of: env, registry, at: step.now)
         case .allCatalogs, .everything:
             let nodes = nodesApp(registry).map { registry.apps[Int($0)].instanceCount }

@@ -134,7 +134,10 @@ private struct EurekaRoutes {
             var list = EurekaList(kind: kind(path), format: Self.format(of: request))
             list.refillsApps = list.kind == .delta && Self.isFromNodeJS(request)
             let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
-            let query = Query(scope, needsAllInstances: list.kind != .all && list.kind != .delta)
+            var query = Query(scope, needsAllInstances: list.kind != .all && list.kind != .delta)
+            // Netflix's client asks for no delta while its list is empty. eureka-js-client does.
+            query.leadsToChanges =
+                list.kind == .all && request.text(of: "User-Agent")?.contains("Java") != true
             return .operation(.query(query), AnyEncoder(list))
         }
     }
