@@ -117,10 +117,15 @@ struct ConsulList: ResponseEncoder, ListForm {
         let isShaped = instances.contains { $0.0.shapedWeight?.reduced != nil }
         let divisor = isShaped ? 1 : ConsulWeights.divisor(of: instances.lazy.map(\.1))
         let isSteered = isShaped || instances.contains { $0.1 != $0.0.ownWeight }
+        // Without `Meta`, Spring takes 1 and kratos 100. Among Consul's own services that is as in
+        // Consul, but beside the weight of another protocol it would change the shares.
+        let isMixed =
+            instances.contains { !$0.0.isFromConsul }
+            && instances.contains { $0.0.shown.value(for: "weight") != nil }
         let entries = instances.compactMap { instance, weight in
             var entry = entry(instance, weight: weight / divisor)
             // Spring and kratos read the weight from `Meta`.
-            if kind == .health, isSteered {
+            if kind == .health, isSteered || isMixed {
                 entry?.service.meta["weight"] = "\(weight)"
                 entry?.service.hasMeta = true
             }

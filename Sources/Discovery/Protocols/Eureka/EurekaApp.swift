@@ -44,6 +44,9 @@ struct EurekaApp {
 
     let name: String
     var instances: [Instance]
+    /// Whether every instance shows a weight. Spring takes 1 for a missing weight and kratos 100.
+    /// Among Eureka's own instances that is as in Eureka, but other protocols mean 10.
+    let showsAllWeights: Bool
 
     /// Lists one instance for each ID, the first that is up. IDs repeat across zones and spellings,
     /// and a client that kept only one would never agree with the hash.
@@ -51,6 +54,7 @@ struct EurekaApp {
         var seen = Set<ArraySlice<UInt8>>(minimumCapacity: all.count)
         let ordered = all.filter { $0.status == .up } + all.filter { $0.status != .up }
         (self.name, instances) = (name, ordered.filter { seen.insert($0.id).inserted })
+        showsAllWeights = instances.contains { !$0.isFromEureka }
     }
 
     /// The apps of instances that are in the order of the catalog, sorted by name.
@@ -75,7 +79,14 @@ struct EurekaApp {
     /// the hash differs.
     func delta(_ changes: [RecentChanges.Change], isComplete: Bool, refills: Bool) -> Items {
         var latest = Dictionary(changes.map { ($0.key.id, $0) }) { first, _ in first }
-        let changed = instances.filter { latest.removeValue(forKey: $0.id) != nil || !isComplete }
+        // `showsAllWeights` may have changed, and with it the instances that have sent no weight.
+        let mayReweigh =
+            changes.contains { $0.removed?.isFromEureka == false }
+            || (showsAllWeights && instances.contains { latest[$0.id] != nil && !$0.isFromEureka })
+        let changed = instances.filter {
+            latest.removeValue(forKey: $0.id) != nil || !isComplete
+                || (mayReweigh && $0.isFromEureka && $0.shown.value(for: "weight") == nil)
+        }
         let deleted: Items = latest.map { id, change in
             (Place.deleted(ID(bytes: Array(id))), Item.gone(change.key, change.removed))
         }
@@ -115,7 +126,8 @@ struct EurekaApp {
     func bytes(of item: Item, in format: EurekaFormat) -> [UInt8] {
         switch item {
         case .present(let instance, let action):
-            let shown = EurekaInstance(instance, for: format)
+            var shown = EurekaInstance(instance, for: format)
+            if showsAllWeights { shown.addUsualWeight() }
             return shown.item(in: format, action: action ?? (shown.isModified ? .modified : .added))
         case .gone(let key, let removed):
             let id = String(decoding: key.id, as: UTF8.self)
@@ -135,4 +147,6 @@ extension InstanceKey {
 
 extension Instance {
     var id: ArraySlice<UInt8> { key.id }
+
+    fileprivate var isFromEureka: Bool { shown.value(for: EurekaRecord.key) != nil }
 }

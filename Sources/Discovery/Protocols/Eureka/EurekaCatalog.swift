@@ -18,6 +18,7 @@ struct EurekaCatalog: MaterializedList {
         var counts: [EurekaStatus: Int] = [:]
         /// The name as it is written, and the items. Nil if the app is not listed.
         var listed: (name: String, items: EurekaApp.Items)?
+        var showsAllWeights = false
     }
 
     private let form: EurekaList
@@ -129,7 +130,9 @@ struct EurekaCatalog: MaterializedList {
             try entries.set(
                 Key(name: name, place: .start), to: frame.start, as: .opening, in: memory)
         }
-        try replace(group.listed?.items ?? [], by: items, of: app, keepsSame: isFramed, in: memory)
+        let keepsSame = isFramed && group.showsAllWeights == app.showsAllWeights
+        group.showsAllWeights = app.showsAllWeights
+        try replace(group.listed?.items ?? [], by: items, of: app, keepsSame: keepsSame, in: memory)
         if let frame {
             try entries.set(Key(name: name, place: .end), to: frame.end, as: .closing, in: memory)
         } else if !isListed, group.listed != nil {

@@ -76,6 +76,11 @@ struct EurekaInstance {
         record = EurekaRecord(hostName: id, ipAddr: id)
     }
 
+    mutating func addUsualWeight() {
+        if metadata.contains(where: { $0.key == "weight" }) { return }
+        metadata.append(("weight", "\(Balancing.weightUsual)"))
+    }
+
     func serves(vip: String, isSecure: Bool) -> Bool {
         let names = record.texts[isSecure ? "secureVipAddress" : "vipAddress"] ?? ""
         return names.split(separator: ",").contains(vip[...])
