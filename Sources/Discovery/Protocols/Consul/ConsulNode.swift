@@ -72,11 +72,14 @@ extension Instance {
     var zone: [UInt8] { Array(key.packed[key.zone.range]) }
     var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
 
-    /// A hash of its name and its addresses.
+    /// A hash of its name, its addresses, and which of them is the main address.
     var placeDigest: UInt64 {
         let name = key.packed
-        var digest = ByteHash.common.wide(name.span)
-        for address in content.unpacked.addrs {
+        var (digest, addresses) = (ByteHash.common.wide(name.span), content.unpacked.addrs)
+        if addresses.count > 1, let main = InstanceAddresses(of: shown).best(for: .any) {
+            addresses.append(Array(main.url.utf8))
+        }
+        for address in addresses {
             digest = ByteHash.join(digest, ByteHash.common.wide(address.span))
         }
         return digest

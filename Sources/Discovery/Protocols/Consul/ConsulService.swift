@@ -21,7 +21,7 @@ struct ConsulRecord: Codable {
     var lacksMeta: Bool?
     /// Nil if the machine is named by the address of the service.
     var node: ConsulNode?
-    /// The `Address` as it was sent, if that has a scheme or a port.
+    /// The `Address` as it was sent, if that has a scheme, a port or brackets.
     var sentAddress: String?
     var ports: [NamedPort]?
     var locality: [String: String]?
@@ -114,7 +114,7 @@ struct ConsulService {
         record.isConnectNative = isNative ? true : nil
         hosts = host ?? ExternalIDs.hosts(address: record.address, machine: node.address)
         place = host ?? record.address
-        if let sent = try object.text("Address"), Self.parts(ofAddress: sent) != nil {
+        if let sent = try object.text("Address"), sent != record.address {
             record.sentAddress = sent
         }
         try readPorts(object)
