@@ -14,6 +14,10 @@ package struct ForeignRecord: Sendable {
     /// What the instance lacks of the record.
     package var warning: String?
 
+    /// Every list in the protocol of Consul or Eureka has this header, so that no mirror takes a
+    /// node for its source.
+    package static let nodeHeader: HTTPHeader = ("Discovery-Source", "node")
+
     package init(
         app: String, hostname: String, status: InstanceStatus, version: [UInt8],
         addresses: [[UInt8]], metadata: [InstanceContent.Entry]

@@ -185,7 +185,7 @@ extension ResponseHead {
             contentType: status == 404 ? ResponseHead.empty : ConsulList.contentType,
             headers: [
                 ("X-Consul-Index", "\(version.index)"), ("X-Consul-Knownleader", "true"),
-                ("X-Consul-Lastcontact", "0"),
+                ("X-Consul-Lastcontact", "0"), ForeignRecord.nodeHeader,
             ], version: version)
     }
 

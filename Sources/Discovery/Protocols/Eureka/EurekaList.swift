@@ -91,7 +91,8 @@ struct EurekaList: ResponseEncoder, ListForm {
         try content(&body)
         body.bytes += frame.end
         if format.isJSON { body.bytes += "}".utf8 }
-        return ResponseHead(status: 200, contentType: format.contentType)
+        return ResponseHead(
+            status: 200, contentType: format.contentType, headers: [ForeignRecord.nodeHeader])
     }
 }
 

@@ -1,6 +1,7 @@
 internal import DiscoveryConsul
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The reads of one data centre of Consul. All go to its leader, so none is stale.
@@ -15,14 +16,27 @@ struct ConsulAPI: Sendable {
         var isEmpty = true
         /// Why there may be more instances.
         var obstacle: String?
+        /// Nil after a failure, since which Consul may have lost its data.
+        var readAt: Instant? = Clocks.now.monotonic
+
+        var afterFailure: Listing {
+            var listing = self
+            (listing.index, listing.readAt) = (0, nil)
+            return listing
+        }
     }
 
     let server: SourceServer
     let datacenter: String
+    /// The namespace and the partition of Consul Enterprise, as parameters.
+    let tenancy: Fields
 
     static let denial = "the token may not read all of its instances"
     /// No machine has this metadata, so the response has only its index.
     private static let nothing = [("node-meta", "discovery-mirror:none")]
+
+    /// Not every change raises a service's index, so no index is trusted for longer.
+    private static let indexLifetime = 5 * TimeSpan.minute
 
     /// The data centre of the agent, which comes first in its list.
     static func ownDatacenter(of server: SourceServer) throws(CommandFailure) -> String {
@@ -36,7 +50,7 @@ struct ConsulAPI: Sendable {
     func get(_ path: String, _ query: Fields = [], seconds: Int = 30) throws(CommandFailure)
         -> SourceServer.Response
     {
-        let query = FormText.join([("dc", datacenter), ("leader", "")] + query)
+        let query = FormText.join([("dc", datacenter), ("leader", "")] + tenancy + query)
         let response = try server.get("/v1/\(path)?\(query)", seconds: seconds)
         if response.reply.header("X-Consul-KnownLeader") == "false", response.status == 200 {
             throw server.failure("the cluster has no leader")
@@ -74,23 +88,49 @@ struct ConsulAPI: Sendable {
         response.reply.header("X-Consul-Results-Filtered-By-ACLs") == "true"
     }
 
-    /// Nil if the service is still as `last` has it. New rights change no index.
-    func read(_ service: String, after last: Listing?, _ rules: CopyRules) throws(CommandFailure)
-        -> Listing?
+    /// Nil if the service is still as `last` has it. `isSuspect`: the index is not asked first.
+    /// Throws only if Consul as a whole has failed, so that one service holds up no other.
+    func read(_ service: String, after last: Listing?, isSuspect: Bool, _ rules: CopyRules)
+        throws(CommandFailure) -> Listing?
     {
         let name = FormText.join([("", service)]).dropFirst().replacing("+", with: "%20")
-        if let last, last.obstacle == nil,
-            case let probe = try get("health/service/\(name)", Self.nothing),
-            probe.status == 200, try index(of: probe) == last.index
-        {
-            return nil
+        var listing: Listing
+        do {
+            if !isSuspect, let last, try isCurrent(last, of: name) { return nil }
+            listing = try readInFull(name, rules)
+        } catch {
+            _ = try catalogIndex()
+            do {
+                listing = try readInFull(name, rules)
+            } catch {
+                listing = Listing(index: 0, obstacle: error.description)
+            }
         }
+        guard let last, listing.index != 0, listing.index < last.index else { return listing }
+        // A service whose last instance was renamed gets the index of an earlier deregistration.
+        if listing.isEmpty, try catalogIndex() > last.index { return listing }
+        throw server.failure("its index has gone back")
+    }
+
+    private func catalogIndex() throws(CommandFailure) -> Int64 {
+        try index(of: try get("catalog/services", Self.nothing))
+    }
+
+    /// New rights change no index.
+    private func isCurrent(_ last: Listing, of name: Substring) throws(CommandFailure) -> Bool {
+        let age = Clocks.now.monotonic - (last.readAt ?? .longAgo)
+        guard last.obstacle == nil, age < Self.indexLifetime else { return false }
+        let probe = try get("health/service/\(name)", Self.nothing)
+        return probe.status == 200 ? try index(of: probe) == last.index : false
+    }
+
+    private func readInFull(_ name: Substring, _ rules: CopyRules) throws(CommandFailure) -> Listing
+    {
         let response = try get("health/service/\(name)")
         if (300..<500).contains(response.status), ![401, 408, 429].contains(response.status) {
             return Listing(index: 0, obstacle: "Consul responds with status \(response.status)")
         }
         var listing = Listing(index: try index(of: response))
-        if listing.index < last?.index ?? 0 { throw server.failure("its index has gone back") }
         guard let entries = try server.tree(of: response).itemsIfAny else {
             throw server.failure("the response is no list of instances; check the URL")
         }
@@ -102,7 +142,9 @@ struct ConsulAPI: Sendable {
     }
 
     private func isDenied(_ name: some StringProtocol) throws(CommandFailure) -> Bool {
-        let response = try server.get("/v1/agent/health/service/name/\(name)")
+        let query = tenancy.isEmpty ? "" : "?" + FormText.join(tenancy)
+        let response = try server.send(
+            "\(server.endpoint.path)/v1/agent/health/service/name/\(name)\(query)")
         // Statuses 429 and 503 are the health of the agent's own instances.
         guard [200, 403, 404, 429, 503].contains(response.status) else {
             throw server.failure(of: response)

@@ -6,7 +6,7 @@ internal import Synchronization
 
 /// The services of a Consul. Consul does not always say which service has changed, so a sweep asks
 /// each service for its index, and reads those whose index is new. The services that the
-/// `ConsulWatch` names overtake a sweep.
+/// `ConsulWatch` names overtake a sweep, and are read whatever their index.
 ///
 /// An instance counts as removed if it was in one read and not in the next, with no failure between
 /// the two. After a failure, Consul may be another one that has started without data.
@@ -120,26 +120,44 @@ struct ConsulSource: MirrorSource {
     private mutating func readSlice(yieldsAll: Bool) throws(CommandFailure) -> [Part] {
         let isOfSweep = !sweep.isEmpty
         let names = Set(urgent.prefix(Self.sliceSize) + sweep.suffix(Self.sliceSize))
+        var read = try read(Array(names))
         urgent.subtract(names)
         sweep.removeLast(min(sweep.count, Self.sliceSize))
-        var read = try read(Array(names))
         // The catalog shows a service even to a token that may read none of its machines.
         let emptied = read.filter { $1.isEmpty && $1.obstacle == nil }.keys
         for name in emptied.isEmpty ? [] : try api.catalog().names.intersection(emptied) {
             read[name]?.obstacle = ConsulAPI.denial
         }
-        if let failure = takeNews(within: .zero)?.failure { throw failure }
+        if let failure = takeNews(within: .zero)?.failure {
+            // A list goes on, or a long list might never end.
+            guard yieldsAll else { throw failure }
+            (services, read) = (services.mapValues(\.afterFailure), read.mapValues(\.afterFailure))
+        }
         if isOfSweep { sweepTimes.end = now }
+        urgent.formUnion(formerServices(ofInstancesIn: read))
         return names.compactMap { name in
             if let listing = read[name] { return replace(name, by: listing) }
             return yieldsAll ? Part(name: name, members: services[name]?.copies ?? []) : nil
         }
     }
 
+    /// An ID that registers under another name does not raise the index of its old service.
+    private func formerServices(ofInstancesIn read: [String: Listing]) -> [String] {
+        var arrived: Set<String> = []
+        for (name, listing) in read {
+            let known = services[name]?.copies.map(\.key.hostname) ?? []
+            arrived.formUnion(Set(listing.copies.map(\.key.hostname)).subtracting(known))
+        }
+        if arrived.isEmpty { return [] }
+        return services.filter { $1.copies.contains { arrived.contains($0.key.hostname) } }
+            .map(\.key)
+    }
+
     private mutating func replace(_ name: String, by new: Listing) -> Part {
         var new = new
         let listed = Set(new.copies.map(\.key))
-        var absent = services[name]?.copies.filter { !listed.contains($0.key) } ?? []
+        let before = services[name]?.readAt == nil ? nil : services[name]
+        var absent = before?.copies.filter { !listed.contains($0.key) } ?? []
         problems += exchange(&new.problems, with: [])
         if let obstacle = new.obstacle {
             problems.append("\(name) cannot be read, so its copies stay: \(obstacle)")
@@ -156,10 +174,12 @@ struct ConsulSource: MirrorSource {
             (waiting: names, read: [String: Listing](), failure: CommandFailure?.none))
         let group = DispatchGroup()
         for _ in 0..<min(names.count, Self.readsAtOnce) {
-            DispatchQueue(label: "discovery.mirror").async(group: group) { [api, rules, services] in
+            DispatchQueue(label: "discovery.mirror").async(group: group) {
+                [api, rules, services, urgent] in
                 do throws(CommandFailure) {
                     while let name = state.withLock({ $0.waiting.popLast() }) {
-                        let listing = try api.read(name, after: services[name], rules)
+                        let listing = try api.read(
+                            name, after: services[name], isSuspect: urgent.contains(name), rules)
                         state.withLock { $0.read[name] = listing }
                     }
                 } catch {

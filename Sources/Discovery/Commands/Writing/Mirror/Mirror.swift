@@ -26,7 +26,8 @@ struct Mirror {
     }
 
     /// A mirror that runs for good may start before the nodes and before its source.
-    func patiently<Value>(_ attempt: () throws(CommandFailure) -> Value) throws(CommandFailure)
+    private func patiently<Value>(_ attempt: () throws(CommandFailure) -> Value)
+        throws(CommandFailure)
         -> Value
     {
         var log = ImportLog()
@@ -44,23 +45,50 @@ struct Mirror {
         }
     }
 
+    /// Nothing confirms the copies of a source that is gone, so a dry run names them as it fails.
+    func readingSource<Value>(_ attempt: () throws(CommandFailure) -> Value) throws(CommandFailure)
+        -> Value
+    {
+        do {
+            return try patiently(attempt)
+        } catch let failure {
+            do {
+                if options.dryRun { _ = try reportUncompared(after: nil) }
+            } catch {
+                error.tell()
+            }
+            throw failure
+        }
+    }
+
+    /// Returns the number of problems.
+    private func reportUncompared(after comparison: UncomparedCopies.Comparison?)
+        throws(CommandFailure) -> Int
+    {
+        let env = try options.env.value(at: registry)
+        return try UncomparedCopies(in: env, at: registry, after: comparison)
+            .report(kind: server.kind.lowercased())
+    }
+
     /// `name`: that of the source. `sourceZone`: the zone that all records name.
     func run(
         as name: String, inZone sourceZone: String?, _ makeSource: (CopyRules) -> some MirrorSource
     ) throws(CommandFailure) {
         var rules = CopyRules(selection: options.selection, suffix: MirroredCopy.suffix(for: name))
         let env = try patiently { () throws(CommandFailure) in try options.env.value(at: registry) }
-        let name = "mirror/\(name)"
-        let target = ImportedInstances(registry: registry, env: env, source: name)
+        let source = UncomparedCopies.sourcePrefix + name
+        let target = ImportedInstances(registry: registry, env: env, source: source)
         if options.prune { return try prune(target, rules) }
+        try readingSource(server.refuseIfNode)
         try patiently { () throws(CommandFailure) in
-            try server.refuseIfNode()
-            try place(&rules, preferring: sourceZone)
+            try place(&rules, preferring: sourceZone, beside: target)
         }
-        if options.dryRun { return try compare(makeSource(rules), with: target) }
-        let figures = ImportMetrics(source: name, envs: [env], gauges: Self.gauges)
+        if options.dryRun {
+            return try compare(makeSource(rules), with: target, .init(name: name, rules: rules))
+        }
+        let figures = ImportMetrics(source: source, envs: [env], gauges: Self.gauges)
         let group = try figures.startLoop(at: options.metrics)
-        CommandOutput.note("mirroring \(name) into env \(env), zone \(rules.zone)")
+        CommandOutput.note("mirroring \(source) into env \(env), zone \(rules.zone)")
         let patience = options.keepMissing.milliseconds * TimeSpan.millisecond
         var importer = Importer(
             source: makeSource(rules), target: target, lag: try LagWatch(target), metrics: figures,
@@ -70,18 +98,20 @@ struct Mirror {
     }
 
     /// Consumers prefer their own zone. With the copies in another zone, the first provider that
-    /// moves would get all requests.
-    private func place(_ rules: inout CopyRules, preferring sourceZone: String?)
-        throws(CommandFailure)
-    {
+    /// moves would get all requests. A zone with copies counts even without a node, so that a
+    /// restart during the zone's outage moves no copy.
+    private func place(
+        _ rules: inout CopyRules, preferring sourceZone: String?, beside target: ImportedInstances
+    ) throws(CommandFailure) {
         let nodesApp = API.AppName(env: "any", appid: ClusterNode.app)
         if try registry.askIfServed(.unchecked, nodesApp.fields) == nil {
             throw .broken("a mirror needs nodes of release 1.5 or later")
         }
         let zones = try zones()
         if zones.isEmpty { throw .unreachable("the node lists no nodes yet") }
-        let named = zones.sorted().first { $0.lowercased() == sourceZone }
-        let only = zones.count == 1 ? zones.first : nil
+        let held = try zonesOfCopies(in: target)
+        let named = zones.union(held).sorted().first { $0.lowercased() == sourceZone }
+        let only = [held, zones].first { $0.count == 1 }?.first
         let choice = zones.sorted().joined(separator: ", ")
         guard let zone = options.zone ?? named ?? Environment["ZONE"] ?? only else {
             throw .broken("give --zone: the cluster has the zones \(choice)")
@@ -89,7 +119,16 @@ struct Mirror {
         if !zones.contains(zone) {
             CommandOutput.note("warning: the zone \(zone) has no node; the cluster has \(choice)")
         }
-        (rules.namedZones, rules.zone) = (zones, zone)
+        (rules.namedZones, rules.zone) = (zones.union(held), zone)
+    }
+
+    private func zonesOfCopies(in target: ImportedInstances) throws(CommandFailure) -> Set<String> {
+        do {
+            return Set(try target.read()?.keys.map(\.zone) ?? [])
+        } catch {
+            // A mirror may start before the nodes have its token.
+            throw options.isFollowing ? .unreachable(error.description) : error
+        }
     }
 
     /// The zones that have a registered node.
@@ -127,14 +166,19 @@ struct Mirror {
                 + "--force")
     }
 
-    private func compare(_ source: some MirrorSource, with target: ImportedInstances)
-        throws(CommandFailure)
-    {
+    private func compare(
+        _ source: some MirrorSource, with target: ImportedInstances,
+        _ comparison: UncomparedCopies.Comparison
+    ) throws(CommandFailure) {
         let held = try copies(in: target)
-        var (source, reconciler) = (source, Reconciler<WantedInstance>(allowsMassCancel: false))
+        var (source, comparison) = (source, comparison)
+        var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false)
         reconciler.beginRound(from: held)
-        try source.list(heldApps: reconciler.registeredApps) {
-            reconciler.apply($0, at: Instant(0))
+        try readingSource { () throws(CommandFailure) in
+            try source.list(heldApps: reconciler.registeredApps) { part in
+                reconciler.apply(part, at: Instant(0))
+                for (key, copy) in part.members { comparison.wanted[key] = copy.addresses }
+            }
         }
         let problems = source.takeProblems()
         for problem in problems { CommandOutput.note(problem) }
@@ -142,14 +186,19 @@ struct Mirror {
             .map { (title: "\(target.env) \($0.app) \($0.zone) \($0.hostname)", change: $1) }
             .sorted { $0.title < $1.title }.map { $0.change.text(for: $0.title) }
         try CommandOutput.show(lines)
+        if held.keys.contains(where: { source.covers($0.app) && comparison.wanted[$0] == nil }) {
+            CommandOutput.note("this command without --dry-run removes the copies marked with -")
+        }
+        let problemCount =
+            problems.count + (try reportUncompared(after: source.isEmpty ? nil : comparison))
         if source.isEmpty { throw .unreachable("nothing could be compared") }
         if source.unreadableCount > 0 {
             let services = many(source.unreadableCount, "service")
             throw .unreachable("at least \(services) could not be compared")
         }
-        guard lines.isEmpty, problems.isEmpty else {
+        guard lines.isEmpty, problemCount == 0 else {
             throw .nothing(
-                "\(many(lines.count, "difference")) and \(many(problems.count, "problem"))")
+                "\(many(lines.count, "difference")) and \(many(problemCount, "problem"))")
         }
         try CommandOutput.write(
             line: "no differences in \(many(reconciler.wantedCount, "instance"))")

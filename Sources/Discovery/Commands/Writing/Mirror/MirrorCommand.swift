@@ -27,7 +27,8 @@ struct ConsulMirrorCommand: ClientCommand {
         discussion: """
             Use this command to try Discovery with the services of one data centre, or to move \
             them. \(MirrorCommand.purpose) The variables CONSUL_HTTP_TOKEN, \
-            CONSUL_HTTP_TOKEN_FILE, CONSUL_CACERT, CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY work \
+            CONSUL_HTTP_TOKEN_FILE, CONSUL_HTTP_AUTH, CONSUL_CACERT, CONSUL_CLIENT_CERT, \
+            CONSUL_CLIENT_KEY, CONSUL_TLS_SERVER_NAME, CONSUL_NAMESPACE and CONSUL_PARTITION work \
             as for the consul command.
 
             EXAMPLE
@@ -63,12 +64,14 @@ struct ConsulMirrorCommand: ClientCommand {
         var datacenter = dc?.lowercased() ?? ""
         // The copies of a Consul that is gone can still be removed by their name.
         if dc == nil, !options.prune || options.name == nil {
-            datacenter = try mirror.patiently { () throws(CommandFailure) in
+            datacenter = try mirror.readingSource { () throws(CommandFailure) in
                 try ConsulAPI.ownDatacenter(of: server)
             }
         }
+        let tenancy = [("ns", "CONSUL_NAMESPACE"), ("partition", "CONSUL_PARTITION")]
+            .compactMap { parameter, variable in Environment[variable].map { (parameter, $0) } }
         try mirror.run(as: options.name ?? datacenter, inZone: datacenter) { rules in
-            let api = ConsulAPI(server: server, datacenter: datacenter)
+            let api = ConsulAPI(server: server, datacenter: datacenter, tenancy: tenancy)
             return ConsulSource(api, rules, isFollowing: options.isFollowing)
         }
     }

@@ -21,8 +21,8 @@ struct MirrorOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Zone of the copies. Default: the zone with the name of Consul's data centre, else the \
-            environment variable ZONE, else the cluster's only zone. A Eureka instance whose \
-            metadata names a zone of the cluster joins that zone.
+            environment variable ZONE, else the only zone of the copies or of the cluster. A \
+            Eureka instance whose metadata names a zone of the cluster joins that zone.
             """, valueName: "name"))
     var zone: String?
 
@@ -72,14 +72,14 @@ struct MirrorOptions: ParsableArguments {
         try keepMissing.check("--keep-missing", in: 1_000...604_800_000)
     }
 
-    /// A name that becomes part of hostnames.
+    /// Whether the text can become part of hostnames.
+    static func isName(_ text: String) -> Bool {
+        (1...63).contains(text.count)
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
+    }
+
     static func check(name: String?, of flag: String) throws {
-        guard let name,
-            !(1...63).contains(name.count)
-                || !name.allSatisfy({
-                    $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
-                })
-        else { return }
+        guard let name, !isName(name) else { return }
         throw ValidationError(
             Message.wrong(
                 flag, JSONTree.text(name).found, mustBe: "1 to 63 letters, digits, - and _."))

@@ -20,6 +20,7 @@ struct SourceOptions: ParsableArguments {
     func server(_ kind: String, at url: String, variables: String?) throws(CommandFailure)
         -> SourceServer
     {
+        func variable(_ name: String) -> String? { variables.flatMap { Environment[$0 + name] } }
         let (login, rest) = Self.takeLogin(from: url)
         // Without a scheme, a secret would travel in the clear by accident.
         guard rest.contains("://"), !url.contains(",http"), let endpoint = Endpoint(url: rest),
@@ -30,26 +31,38 @@ struct SourceOptions: ParsableArguments {
                 Message.wrong("the URL", found, mustBe: "one address with http:// or https://"))
         }
         var server = try SourceServer(
-            kind, at: endpoint, trusting: try authorities(for: endpoint, variables))
-        guard let login else {
+            kind, at: endpoint, trusting: try authorities(for: endpoint, variable))
+        server.serverName = variable("TLS_SERVER_NAME")
+        for (name, reason) in Self.ignoredVariables(at: endpoint) where variable(name) != nil {
+            CommandOutput.note("warning: \(variables ?? "")\(name) is ignored: \(reason)")
+        }
+        guard let pair = login ?? variable("HTTP_AUTH")?[...] else {
             if passwordFile == nil { return server }
             throw .broken("--password-file needs a user in the URL, as in https://USER@host")
         }
-        let parts = login.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-            .map(Self.decoded)
+        let parts = pair.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+            .map { login == nil ? String($0) : Self.decoded($0) }
         let password = parts.dropFirst().first ?? ""
         server.login = (parts[0], passwordFile.map { .file($0) } ?? .text(password))
         return server
     }
 
-    private func authorities(for endpoint: Endpoint, _ prefix: String?) throws(CommandFailure)
-        -> TrustedAuthorities?
+    /// The variables that would change what the `consul` command does with this URL.
+    private static func ignoredVariables(at endpoint: Endpoint) -> [(String, reason: String)] {
+        guard endpoint.isSecure else { return [("HTTP_SSL", "only the URL turns TLS on")] }
+        return [
+            ("CAPATH", "give the CAs in one file, with --ca"),
+            ("HTTP_SSL_VERIFY", "the mirror always verifies the certificate"),
+        ]
+    }
+
+    private func authorities(for endpoint: Endpoint, _ variable: (String) -> String?)
+        throws(CommandFailure) -> TrustedAuthorities?
     {
         guard endpoint.isSecure else {
             if ca == nil { return nil }
             throw .broken("--ca needs a URL with https://")
         }
-        func variable(_ name: String) -> String? { prefix.flatMap { Environment[$0 + name] } }
         do throws(TLSProblem) {
             let own = variable("CLIENT_CERT").map { ($0, variable("CLIENT_KEY") ?? $0) }
             return try TrustedAuthorities(file: ca ?? variable("CACERT"), own: own)
@@ -66,15 +79,7 @@ struct SourceOptions: ParsableArguments {
         return (url[start..<end], "\(url[..<start])\(url[end...].dropFirst())")
     }
 
-    /// A percent sign that begins no escape stands for itself.
     private static func decoded(_ text: Substring) -> String {
-        var (rest, bytes) = (text.utf8[...], [UInt8]())
-        while let byte = rest.popFirst() {
-            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-            let isEscape = byte == UInt8(ascii: "%") && digits.count(where: \.isHexDigit) == 2
-            bytes.append(isEscape ? UInt8(digits, radix: 16) ?? byte : byte)
-            if isEscape { rest = rest.dropFirst(2) }
-        }
-        return String(decoding: bytes, as: UTF8.self)
+        String(decoding: Percent.decoded(text.utf8.span), as: UTF8.self)
     }
 }

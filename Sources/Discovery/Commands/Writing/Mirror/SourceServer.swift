@@ -10,6 +10,11 @@ struct SourceServer: Sendable {
         let status: Int
         let body: [UInt8]
         let reply: CallReply
+
+        /// Consul's leader gives 503 for its limit, but so does a proxy whose Consul is down.
+        var isRateLimited: Bool {
+            status == 429 || (status >= 500 && body.prefix(200).contains("rate limit".utf8))
+        }
     }
 
     /// Read for each request, because secrets rotate.
@@ -23,11 +28,14 @@ struct SourceServer: Sendable {
     let endpoint: Endpoint
     var token: Secret?
     var login: (user: String, password: Secret)?
+    /// A certificate for this name is as good as a certificate for the host.
+    var serverName: String?
     var deadline = Deadline.none
     /// Worth the server's time only for large responses.
     var asksForGzip = false
     private let authorities: TrustedAuthorities?
     private let transport: Transport
+    private let pace = RequestPace()
 
     /// Enough for some 200,000 instances in one response.
     private static let bytesMax = 1 << 28
@@ -39,13 +47,25 @@ struct SourceServer: Sendable {
         transport = try Transport(for: [])
     }
 
-    /// `target` begins with a slash. Throws if no response arrives.
-    func get(_ target: String, seconds: Int = 30, isBelowPath: Bool = true) throws(CommandFailure)
-        -> Response
-    {
+    /// Repeats a request that the source's rate limit refuses, for up to `seconds`.
+    func get(_ target: String, seconds: Int = 30) throws(CommandFailure) -> Response {
+        let end = Clocks.now.monotonic + seconds * TimeSpan.second
+        while true {
+            let began = pace.awaitTurn()
+            let response = try send(endpoint.path + target, seconds: seconds)
+            guard response.isRateLimited, Clocks.now.monotonic < end else { return response }
+            if pace.slowDown(forRequestOf: began) {
+                CommandOutput.note("\(kind) limits the rate of requests, so the mirror slows down")
+            }
+        }
+    }
+
+    /// `target` begins with a slash, and includes the path of the URL. Throws if no response
+    /// arrives, or if a node responds: the source's address may pass to the nodes at any time.
+    func send(_ target: String, seconds: Int = 30) throws(CommandFailure) -> Response {
         var call = OutgoingCall(
-            .get, (isBelowPath ? endpoint.path : "") + target,
-            at: CallAddress(endpoint, authorities),
+            .get, target,
+            at: CallAddress(endpoint, authorities, aliases: serverName.map { [$0] } ?? []),
             timeoutMilliseconds: try deadline.share(of: seconds), replyBytesMax: Self.bytesMax)
         call.headers = [("Accept", "application/json"), ("User-Agent", "discovery-mirror")]
         call.headers += try credentials()
@@ -53,6 +73,7 @@ struct SourceServer: Sendable {
         switch transport.send(call) {
         case .failure(let cause): throw failure("\(cause)")
         case .success(let reply):
+            if reply.header("Discovery-Source") != nil { throw nodeAsSource }
             guard let body = reply.decodedBody(bytesMax: Self.bytesMax) else {
                 throw failure("the compressed response is broken or too large")
             }
@@ -78,6 +99,8 @@ struct SourceServer: Sendable {
         let advice =
             switch response.status {
             case 401: "; check the user and the password"
+            case 403 where kind == "Eureka":
+                "; check the credentials, or wait five minutes if Eureka has started without data"
             case 403: "; check the credentials"
             case 300..<400, 404: "; check the URL"
             default: ""
@@ -89,10 +112,18 @@ struct SourceServer: Sendable {
     }
 
     /// A node would list the copies to the mirror, so a copy would never go.
+    private var nodeAsSource: CommandFailure {
+        .broken(
+            "\(endpoint) is a Discovery node, and no \(kind) server, so the copies stay as they "
+                + "are until --prune removes them")
+    }
+
+    /// Also finds a node that does not serve the source's protocol, or that is of release 1.5.
     func refuseIfNode() throws(CommandFailure) {
-        let response = try get(Route.nodes.path, isBelowPath: false)
-        guard response.status == 200, response.body.starts(with: #"{"code":"#.utf8) else { return }
-        throw .broken("\(endpoint) is a Discovery node, and no \(kind) server")
+        let response = try send(Route.nodes.path)
+        if response.status == 200, response.body.starts(with: #"{"code":"#.utf8) {
+            throw nodeAsSource
+        }
     }
 
     func credentials() throws(CommandFailure) -> [(name: String, value: String)] {
