@@ -53,7 +53,11 @@ struct ImportCommand: ClientCommand {
         }
         var lines = try read(text)
         let registry = try nodes.connect(seconds: nil)
-        try ImportLine.compare(&lines, at: registry)
+        do throws(CommandFailure) {
+            try ImportLine.compare(&lines, at: registry)
+        } catch .refused(-403, let message) where dryRun {
+            throw .unreachable("could not tell: \(message)")
+        }
         let due = lines.filter { $0.isNew || (update && $0.differs) }
         for line in due {
             if let problem = ExportLine.obstacle(toWriting: line.instance) {
@@ -81,7 +85,9 @@ struct ImportCommand: ClientCommand {
             } catch {
                 let place = "\(file): line \(line.number)"
                 // The address that allowed the check was that of its program, not of this command.
-                if case .refused(-400, let message) = error, message.hasPrefix("the check ") {
+                let hasChecks =
+                    line.instance.content.map(Declarations.init)?.checks.isEmpty == false
+                if case .refused(-400, let message) = error, hasChecks {
                     CommandOutput.note("\(place): \(line.instance.title): \(message)")
                     refused += 1
                     continue
@@ -93,9 +99,7 @@ struct ImportCommand: ClientCommand {
             }
         }
         guard refused > 0 else { return }
-        let message =
-            "\(refused) \(refused == 1 ? "instance has" : "instances have") checks that are not "
-            + "allowed; the others are registered"
+        let message = "refused \(many(refused, "instance")) with checks; the others are registered"
         throw .refused(code: -400, message: message)
     }
 

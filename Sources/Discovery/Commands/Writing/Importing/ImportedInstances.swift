@@ -26,12 +26,19 @@ struct ImportedInstances: Sendable {
     /// Nil while no node gives lists, as after an empty start. `partial`: such a node gives what it
     /// has so far.
     func read(partial: Bool = false) throws(CommandFailure) -> [ImportKey: WantedInstance]? {
+        try readWithCoverage(partial: partial)?.held
+    }
+
+    /// As `read`. The coverage is cut if the source has instances that the token may not write.
+    func readWithCoverage(partial: Bool = false) throws(CommandFailure) -> (
+        held: [ImportKey: WantedInstance], coverage: Coverage
+    )? {
         let seconds = partial ? Self.callSeconds : 30
         guard let data = try get([("partial", "\(partial)")], seconds: seconds) else { return nil }
         let all = data.instances.lazy.map {
             (ImportKey(app: $0.appid, zone: $0.zone, hostname: $0.hostname), WantedInstance($0))
         }
-        return Dictionary(all) { $1 }
+        return (Dictionary(all) { $1 }, Coverage(isTruncated: data.isTruncated))
     }
 
     /// Nil as for `read`.

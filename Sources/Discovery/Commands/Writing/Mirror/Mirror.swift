@@ -136,19 +136,29 @@ struct Mirror {
         Set(try ClusterNode.all(at: registry)?.map(\.zone) ?? [])
     }
 
-    private func copies(in target: ImportedInstances) throws(CommandFailure) -> [ImportKey:
-        WantedInstance]
+    /// A token has its rights for whole apps. So nothing is cut from services that `--service`
+    /// names in full, and of which the token sees a copy.
+    private func copies(in target: ImportedInstances, _ rules: CopyRules) throws(CommandFailure)
+        -> (held: [ImportKey: WantedInstance], coverage: Coverage)
     {
-        if let held = try target.read() { return held }
-        throw .unreachable("the node has just started; try again in a minute")
+        guard let (held, coverage) = try target.readWithCoverage() else {
+            throw .unreachable("the node has just started; try again in a minute")
+        }
+        let seesAll = rules.namesEachService && rules.unmatched(among: held.keys.map(\.app)).isEmpty
+        return (held, seesAll ? .whole : coverage)
     }
 
     /// A copy that takes traffic stands for a provider that has not moved.
     private func prune(_ target: ImportedInstances, _ rules: CopyRules) throws(CommandFailure) {
-        let held = try copies(in: target)
+        let (held, coverage) = try copies(in: target, rules)
         let apps = Set(held.keys.map(\.app))
-        if let pattern = rules.unmatched(among: apps).first {
-            throw .nothing("--service \(pattern) matches no copy, so nothing is deregistered")
+        let unmatched = rules.unmatched(among: apps).first
+        // A denied copy may take traffic, or be the missing match.
+        if coverage == .cut, !options.force || unmatched != nil {
+            try coverage.require("instances of \(target.source)")
+        }
+        if let unmatched {
+            throw .nothing("--service \(unmatched) matches no copy, so nothing is deregistered")
         }
         var serving: [String] = []
         for app in options.force ? [] : apps.filter(rules.selects).sorted() {
@@ -158,7 +168,9 @@ struct Mirror {
             }.map(\.title)
         }
         if serving.isEmpty {
-            return try ImportedInstances.prune([target]) { rules.selects($0.app) }
+            return try ImportedInstances.prune([target], seesAllChosen: rules.namesEachService) {
+                rules.selects($0.app)
+            }
         }
         try CommandOutput.show(serving)
         throw .nothing(
@@ -170,7 +182,9 @@ struct Mirror {
         _ source: some MirrorSource, with target: ImportedInstances,
         _ comparison: UncomparedCopies.Comparison
     ) throws(CommandFailure) {
-        let held = try copies(in: target)
+        let (held, coverage) = try copies(in: target, comparison.rules)
+        // A denied copy would be printed as missing.
+        try coverage.require("instances of \(target.source)")
         var (source, comparison) = (source, comparison)
         var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false)
         reconciler.beginRound(from: held)
