@@ -110,6 +110,15 @@ extension SideBySideTests {
             #expect(try node.get("/eureka/apps/delta").status == 503)
         }
 
+        @Test(arguments: [("node", 200), ("Java-EurekaClient/v2.0.4", 503)])
+        func `Eureka's empty list explains a call for a delta, unless Java has read it`(
+            agent: String, status: Int
+        ) throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try node.get("/eureka/apps", ["User-Agent: \(agent)"]).status == 200)
+            #expect(try node.get("/eureka/apps/delta").status == status)
+        }
+
         @Test func `the clients of a new node are never refused`() throws {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try node.eureka("e").status == 204 && node.get("/eureka/apps").status == 200)

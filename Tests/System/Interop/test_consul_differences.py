@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from replies import differences, send
-from support import eventually, needs, start_backend
+from support import eventually, needs, register, start_backend
 from test_consul import Node, RealConsul
 
 pytestmark = needs("consul")
@@ -20,6 +20,8 @@ NAMES, IDS = ["web", "pay"], ["a", "b", "c:1"]
 LISTS = [
     "health/service/web?", "health/service/web?passing&", "health/service/pay?tag=blue&",
     "health/checks/web?", "catalog/service/web?", "catalog/services?", "health/state/critical?"]
+# Traefik reads the services again only when the body of one of these lists changes.
+WATCHED = ["catalog/services", "health/state/any"]
 AGENT = ["agent/services", "agent/checks", "agent/service/a", "agent/health/service/id/a"]
 # Each server has its own machine, counters and words.
 FREE = re.compile(r"Index$|\.Output$|\.ContentHash$|\.Node(\.|$)|^\[\]\.(ID|Address|Tagged)")
@@ -43,7 +45,8 @@ def service(draw, port):
     }
     body = {key: draw.choice(values) for key, values in choices.items() if draw.random() < 0.8}
     addresses = [
-        "", "127.0.0.1", "10.1.2.3", "web-1.test", "fd00::1", f"10.1.2.3:{port}", "http://web.test"]
+        "", "127.0.0.1", "10.1.2.3", "web-1.test", "fd00::1", f"10.1.2.3:{port}", "http://web.test",
+        "[fd00::1]", f"[fd00::1]:{port}", "WEB-1.Test"]
     return {"Name": draw.choice(NAMES), "Address": draw.choice(addresses), "Port": port, **body}
 
 
@@ -115,6 +118,7 @@ def test_writes_and_lists_are_those_of_consul(pair, seed):
     found = {}
     for _ in range(40):
         before = [[read(address, target) for address in pair] for target in LISTS]
+        watched = [watched_by_traefik(address) for address in pair]
         route, body = write(draw, port, pair[0])
         lines = compare(route, *(send(address, "PUT", f"/v1/{route}", body) for address in pair))
         # An agent's own sync may still be under way.
@@ -123,6 +127,7 @@ def test_writes_and_lists_are_those_of_consul(pair, seed):
             new = [read(address, f"{target}index={reply.index}&wait=5ms")
                    for address, reply in zip(pair, old)]
             lines |= compare(target, *new) | wake_ups(target, old, new)
+        lines |= missed_by_traefik(watched, [watched_by_traefik(address) for address in pair])
         for target in AGENT:
             lines |= compare(target, *(read(address, target) for address in pair))
         found |= {line: (route, body) for line in lines - found.keys()}
@@ -141,6 +146,53 @@ def wake_ups(target, old, new):
         return set()
     change = "a change" if without_indexes(old[0].body) != without_indexes(new[0].body) else "none"
     return {f"{target.partition('?')[0]} {'wakes' if ours else 'sleeps'} at {change}"}
+
+
+def watched_by_traefik(address):
+    """The lists that Traefik watches, and what it routes to once it reads the services."""
+    routes = [
+        [each["Service"][key] for key in ("ID", "Service", "Address", "Port", "Tags")]
+        + [sorted({check["Status"] for check in each["Checks"]})]
+        for name in NAMES for each in read(address, f"health/service/{name}").body]
+    return [read(address, target).body for target in WATCHED], routes
+
+
+def missed_by_traefik(old, new):
+    """A change of the routes must show in the node's lists if it shows in Consul's lists."""
+    real, ours = (before[0] != after[0] for before, after in zip(old, new))
+    return {"Traefik misses a change"} if old[0][1] != new[0][1] and real and not ours else set()
+
+
+ADDRESSES = [
+    "10.1.2.3", "10.1.2.4", "fd00::1", "FD00:0::2", "[fd00::3]", "[fd00::4]:81", "::ffff:10.1.2.5",
+    "web.test", "WEB-2.Test", "web-3.test.", "web_4", "web-5.test:81", "https://web-6.test",
+    "http://[fd00::7]:81", "http://web-8.test/path"]
+
+
+def test_each_form_of_an_address_comes_back_as_from_consul(pair):
+    found = set()
+    for form in ADDRESSES:
+        body = {"Name": "web", "ID": "a", "Address": form, "Port": 80,
+                "Check": {"TTL": "1h", "Status": "passing"}}
+        watched = [watched_by_traefik(address) for address in pair]
+        for address in pair:
+            assert send(address, "PUT", "/v1/agent/service/register", body).status == 200, form
+        eventually(lambda: is_synced(pair[0]) and watched_by_traefik(pair[0])[1][0][2] == form)
+        lines = missed_by_traefik(watched, [watched_by_traefik(address) for address in pair])
+        for target in ["health/service/web", "catalog/service/web", "agent/services"]:
+            lines |= compare(target, *(read(address, target) for address in pair))
+        found |= {f"{form}: {line}" for line in unknown(lines)}
+    assert not found, "\n".join(sorted(found))
+
+
+def test_traefik_learns_of_a_new_main_port(programs, tmp_path):
+    node = Node(programs, tmp_path).address
+    addresses = ["grpc://10.1.2.3:9090", "http://10.1.2.3:8080"]
+    register(node, "web", "a", addresses, "dev", "sh001")
+    lists, routes = watched_by_traefik(node)
+    register(node, "web", "a", addresses, "dev", "sh001", {"discovery.port": "8080"})
+    new_lists, new_routes = watched_by_traefik(node)
+    assert (routes[0][3], new_routes[0][3]) == (9090, 8080) and new_lists != lists
 
 
 CHECKS = [

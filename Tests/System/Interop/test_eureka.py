@@ -51,7 +51,7 @@ def test_py_eureka_client_registers_and_follows_deltas(node, monkeypatch, end_he
         assert instances(node, "shop", "dev") == {"shop:1": "http://127.0.0.1:81"}
         [native] = client.applications.get_application("demo.hello").instances
         assert native.metadata == {
-            "k": "<&>", "zone": "sh001", "ID": "a", "Name": "demo.hello",
+            "k": "<&>", "zone": "sh001", "ID": "a", "Name": "demo.hello", "weight": "10",
             "Endpoints": f"http://127.0.0.1:{native.port.port}"}
         assert asyncio.run(client.do_service("demo.hello", "/")) == "a"
         register(node, "demo.hello", "b", start_backend("b"), "dev", "sh001")

@@ -110,10 +110,10 @@ extension ConsulEntry {
         hasAgent = node.isExternal != true
         // An agent adds these to a service with an IP address.
         if hasAgent, record.isAddressImplied != true, record.sentAddress == nil,
-            IPAddress(record.address) != nil
+            let ip = IPAddress(record.address)
         {
             for network in ["lan", "wan"] {
-                let name = network + (record.address.contains(":") ? "_ipv6" : "_ipv4")
+                let name = network + (ip.width == 32 ? "_ipv4" : "_ipv6")
                 service.taggedAddresses[name] =
                     service.taggedAddresses[name]
                     ?? .init(address: record.address, port: record.port)
