@@ -1,4 +1,6 @@
 """What the tests of `discovery mirror` share."""
+import http.client
+import http.server
 import json
 import subprocess
 import threading
@@ -46,6 +48,43 @@ class Mirror:
         page = get(f"http://127.0.0.1:{self.port}/metrics").splitlines()
         return next(int(line.split()[-1]) for line in page
                     if line.startswith(f"discovery_import_{name}{{"))
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    """Passes reads on to `target`, except that paths which begin with `failing` get 500."""
+
+    daemon_threads, request_queue_size = True, 64
+
+    def __init__(self, target):
+        super().__init__(("127.0.0.1", 0), ProxyHandler)
+        self.target, self.failing, self.requests, self.statuses = target, "none", [], []
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def handle_error(self, *_):
+        """A source or a mirror that is killed leaves requests behind."""
+
+
+class ProxyHandler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.requests.append((self.path, self.headers))
+        if self.path.startswith(self.server.failing):
+            return self.send_error(500)
+        link = http.client.HTTPConnection(self.server.target)
+        link.request("GET", self.path, headers=dict(self.headers))
+        reply = link.getresponse()
+        body = reply.read()
+        link.close()
+        self.server.statuses.append(reply.status)
+        self.send_response_only(reply.status)
+        for name, value in reply.getheaders():
+            if name.lower() not in ("transfer-encoding", "connection"):
+                self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
 
 
 def listed(node, app, status=3):

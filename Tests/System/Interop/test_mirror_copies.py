@@ -1,0 +1,161 @@
+"""What becomes of copies when their mirror restarts, is renamed, or loses its source."""
+import json
+import shlex
+import subprocess
+
+import pytest
+
+from mirrors import Mirror, Proxy, listed, run, start_target
+from replies import send
+from support import DISCOVERY, eventually, free_port, get, post, register
+from test_mirror_eureka import Eureka, shop
+
+
+@pytest.fixture
+def node(programs, tmp_path):
+    return start_target(programs, tmp_path)
+
+
+@pytest.fixture
+def eureka():
+    eureka = Eureka("empty")
+    eureka.show(shop(), shop(app="PAY", instanceId="pay-1"))
+    return eureka
+
+
+def copy_once(programs, eureka, node, *flags, env=None):
+    mirror = Mirror(programs, "eureka", eureka.url, node, *flags, env=env)
+    eventually(lambda: mirror.gauge("instances") and listed(node, "shop"))
+    mirror.process.kill()
+
+
+def follow_advice(compared, eureka, node):
+    (line,) = [each for each in compared.stderr.splitlines() if "--prune --force" in each]
+    words = shlex.split(line.partition(": discovery ")[2].replace("URL", eureka.url))
+    subprocess.run([DISCOVERY, *words, "--server", node], check=True)
+
+
+@pytest.mark.parametrize("flags, metadata", [(["--zone", "sh001"], {"zone": "b"}), ([], {})])
+def test_a_restart_during_the_outage_of_a_zone_changes_no_copy(
+        programs, eureka, node, flags, metadata):
+    def stored():
+        reply = json.loads(get(f"http://{node}/discovery/fetch?appid=shop&env=dev&status=3"))
+        return reply["data"]["instances"]
+
+    eureka.show(shop(metadata=metadata))
+    register(node, "infra.discovery", "peer", f"http://127.0.0.1:{free_port()}", "dev", "b")
+    copy_once(programs, eureka, node, *(flags or ["--zone", "b"]))
+    before = stored()
+    post(node, "cancel", env="dev", zone="b", appid="infra.discovery", hostname="peer")
+    copy_once(programs, eureka, node, *flags)
+    assert list(before) == ["b"] and stored() == before
+
+
+def test_a_dry_run_names_copies_that_stand_twice(programs, eureka, node):
+    copy_once(programs, eureka, node)
+    copy_once(programs, eureka, node, "--name", "east")
+    compared = run("eureka", eureka.url, node, "--dry-run", "--name", "east")
+    assert compared.returncode == 1 and "2 providers" in compared.stderr
+    follow_advice(compared, eureka, node)
+    assert listed(node, "shop") == ["shop-1~mirror.east"]
+    compared = run("eureka", eureka.url, node, "--dry-run", "--name", "east")
+    assert (compared.returncode, compared.stderr) == (0, "")
+
+
+def test_a_dry_run_names_the_copies_of_an_abandoned_name(programs, eureka, node):
+    copy_once(programs, eureka, node)
+    eureka.show(shop(instanceId="shop-2"))
+    copy_once(programs, eureka, node, "--name", "east")
+    compared = run("eureka", eureka.url, node, "--dry-run", "--name", "east")
+    assert compared.returncode == 0
+    follow_advice(compared, eureka, node)
+    assert listed(node, "shop") + listed(node, "pay") == ["shop-2~mirror.east"]
+
+
+def test_a_dry_run_names_the_copies_that_are_no_longer_selected(programs, eureka, node):
+    copy_once(programs, eureka, node)
+    follow_advice(run("eureka", eureka.url, node, "--dry-run", "--service", "shop"), eureka, node)
+    assert listed(node, "shop") + listed(node, "pay") == ["shop-1~mirror.eureka"]
+
+
+@pytest.mark.parametrize("kind", ["consul", "eureka"])
+def test_a_dry_run_names_the_copies_of_a_source_that_is_gone(programs, eureka, node, kind):
+    copy_once(programs, eureka, node)
+    compared = run(kind, f"http://127.0.0.1:{free_port()}", node, "--dry-run")
+    assert compared.returncode == 3
+    follow_advice(compared, eureka, node)
+    assert listed(node, "shop") + listed(node, "pay") == []
+
+
+def test_a_eureka_that_becomes_a_node_is_not_copied(programs, eureka, node):
+    proxy = Proxy(f"127.0.0.1:{eureka.server_port}")
+    mirror = Mirror(programs, "eureka", f"{proxy.url}/eureka", node)
+    eventually(lambda: listed(node, "shop"))
+    moved = {"instance": shop(app="MOVED", instanceId="moved-1")}
+    assert send(node, "POST", "/eureka/apps/MOVED", moved).status == 204
+    # A new node that has given no list refuses deltas.
+    assert send(node, "GET", "/eureka/apps").status == 200
+    proxy.target = node
+    mirror.says("is a Discovery node")
+    assert send(node, "DELETE", "/eureka/apps/MOVED/moved-1").status == 200
+    assert (listed(node, "moved"), listed(node, "shop")) == ([], ["shop-1~mirror.eureka"])
+
+
+def test_a_eureka_that_has_just_started_is_not_blamed_on_the_credentials_alone(eureka, node):
+    eureka.responses["/eureka/apps"] = (403, "")
+    assert "has started without data" in run("eureka", eureka.url, node, "--dry-run").stderr
+
+
+class TestTokenForSomeApps:
+    @pytest.fixture
+    def node(self, programs, tmp_path):
+        """`self.all` may read and write every app, and `self.team` only shop."""
+        def token(name, apps):
+            made = subprocess.run(
+                [DISCOVERY, "token", "new", name, "--write", apps, "--read", apps, "--file", acl,
+                 "--json"], check=True, capture_output=True)
+            return {"DISCOVERY_TOKEN": json.loads(made.stdout)["token"]}
+
+        acl = tmp_path / "acl.toml"
+        acl.write_text('[others]\nread = ["dev/*"]\n')
+        self.all, self.team = token("mirror", "dev/*"), token("team", "dev/shop")
+        return start_target(programs, tmp_path, f"""
+            auth = {{mode = "enforce", file = "{acl}"}}
+            cluster.token = "a-token-of-the-cluster"
+            """)
+
+    def test_a_mirror_cannot_tell_unless_it_names_its_services(self, programs, eureka, node):
+        def attempt(*flags):
+            done = run("eureka", eureka.url, node, *flags, env=self.team)
+            assert (done.returncode == 3) == ("could not tell" in done.stderr), done.stderr
+            return done.returncode, done.stdout
+
+        copy_once(programs, eureka, node, env=self.all)
+        for flags in [], ["--service", "pay"], ["--service", "p*"]:
+            assert attempt("--dry-run", *flags) == attempt("--prune", *flags) == (3, "")
+        assert attempt("--dry-run", "--service", "shop") == (0, "no differences in 1 instance\n")
+        removed = "deregistered 1 of 1 instances\n"
+        assert attempt("--prune", "--force", "--service", "shop") == (0, removed)
+        copy_once(programs, eureka, node, env=self.all)
+        assert attempt("--prune", "--force") == (3, removed)
+        assert attempt("--prune", "--force") == (3, "")
+
+    def test_a_mirror_waits_until_the_nodes_know_its_token(self, programs, eureka, node):
+        mirror = Mirror(programs, "eureka", eureka.url, node, env={"DISCOVERY_TOKEN": "new"})
+        mirror.says("trying again")
+
+    def test_pods_and_files_cannot_tell(self, node, tmp_path):
+        def attempt(*words):
+            done = subprocess.run(
+                [DISCOVERY, *words, "--server", node], env=self.team | {"DEPLOY_ENV": "dev"},
+                capture_output=True, text=True)
+            return done.returncode, "could not tell" in done.stderr
+
+        pod = {"env": "dev", "zone": "sh001", "appid": "pay", "hostname": "pod", "status": 1,
+               "addrs": ["http://10.1.0.1:80"], "metadata": {"discovery.source": "kubernetes/east"}}
+        file = tmp_path / "pods.jsonl"
+        file.write_text(json.dumps(pod))
+        subprocess.run([DISCOVERY, "import", file, "--server", node], env=self.all, check=True)
+        assert attempt("kubernetes", "import", "--cluster", "east", "--prune") == (3, True)
+        file.write_text(json.dumps(pod | {"version": "2"}))
+        assert attempt("import", file, "--update", "--dry-run") == (3, True)
