@@ -112,7 +112,7 @@ total="$passed passed, $failed failed"
 if ((skipped > 0)); then total+=", $skipped skipped"; fi
 echo "$total"
 if ((skipped > 0)) && [ -n "${GITHUB_ACTIONS:-}" ]; then
-    echo "::warning title=Skipped tests::$total. A test is skipped if it lacks a program or a right."
+    echo "::warning title=Skipped tests::$total. A skipped test may lack a program or a right."
 fi
 if ((passed + failed == 0)); then
     echo "No test has run. Check the name, or add ALL_ROUNDS=1 for a test with the trait .slow."

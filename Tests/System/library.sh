@@ -1,6 +1,6 @@
 #!/bin/bash
-# Builds the guide's program without Swift packages outside the checkout, as a user does, and runs
-# it against a real node.
+# Builds the guide's program without Swift packages outside the checkout, as a user does, beside a
+# package with C targets of its own. Then runs the program against a real node.
 # Usage: library.sh PROGRAM
 set -euo pipefail
 
@@ -36,11 +36,31 @@ git add .
 git -c user.name=test -c user.email=test@example.invalid commit -q -m Snapshot
 git tag 1.999.0
 
+# Many packages have C targets with these names, and SwiftPM refuses a name that occurs twice.
+common=(CCrash CExpat CNghttp2 COpenSSL CResolver CSQLite CTOML CZlib)
+for name in "${common[@]}"; do
+    mkdir -p "$work/other/Sources/$name/include"
+    echo "int other_$name(void);" >"$work/other/Sources/$name/include/other.h"
+    echo "int other_$name(void) { return 0; }" >"$work/other/Sources/$name/other.c"
+done
+cat >"$work/other/Package.swift" <<SWIFT
+// swift-tools-version:6.3
+import PackageDescription
+let names = [$(printf '"%s",' "${common[@]}")]
+let package = Package(
+    name: "other", products: [.library(name: "Other", targets: names)],
+    targets: names.map { .target(name: \$0) })
+SWIFT
+
 cd "$work/shop"
 cp "$root/Tests/Examples/Client/StandaloneShop.swift" Sources/shop
 sed -n '/^## Without Swift packages/,$p' "$root/docs/guides/swift.md" |
     sed -n '/^\/\/ swift-tools-version/,/^)/p' |
     sed "s|\"file://.*\"main\"|\"file://$work/discovery\", from: \"1.0.0\"|" >Package.swift
+cat >>Package.swift <<'SWIFT'
+package.dependencies.append(.package(path: "../other"))
+package.targets[0].dependencies.append(.product(name: "Other", package: "other"))
+SWIFT
 "${SWIFT:-swift}" build --product shop --cache-path "$work/cache" -debug-info-format none \
     >"$work/build.log" 2>&1 || fail "the example does not build"
 [ "$(ls .build/checkouts)" = discovery ] || fail "SwiftPM has fetched another package"

@@ -159,6 +159,14 @@ class Manifest(unittest.TestCase):
             set(used), {"DiscoveryClient", "DiscoveryModel", "DiscoveryText", "CDiscoveryCurl"})
         self.assertIsNone(targets["CDiscoveryCurl"].get("pkgConfig"))
 
+    def test_every_c_target_but_libevent_has_the_name_of_the_project(self):
+        names = []
+        for target in self.load("")["targets"]:
+            folder = ROOT / (target.get("path") or f"Sources/{target['name']}")
+            if (folder / "module.modulemap").exists() or (folder / "include").exists():
+                names.append(target["name"])
+        self.assertEqual([name for name in names if "Discovery" not in name], ["CLibevent"])
+
     def test_a_typo_is_named(self):
         self.assertIn("DISCOVERY_TARGETS is qiuck; it must be", self.dump("qiuck").stderr)
         self.assertIn("There are Client", run("make", "test-only", "NAME=CoreTest.Poll").stderr)
@@ -208,6 +216,12 @@ class Runner(unittest.TestCase):
             self.assertEqual(ended.returncode, 1)
             self.assertIn('Test "a [hang] $x" has not ended', ended.stdout)
             self.assertNotIn("good", ended.stdout)
+
+    def test_github_is_told_of_skipped_tests(self):
+        events = "echo '➜ Test a skipped'; echo '✔ Test run with 2 tests passed'"
+        for value in ["true", ""]:
+            ended = run("Tests/Scripts/quietly.sh", "Tests", events, GITHUB_ACTIONS=value)
+            self.assertEqual("::warning" in ended.stdout, bool(value), ended.stdout)
 
     def test_a_silent_build_is_no_hang(self):
         ended = run("Tests/Scripts/quietly.sh", "Building", "sleep 2", "Tests",

@@ -1,6 +1,8 @@
 """The workflows and the demo's file, as far as they can be judged without running them."""
+import os
 import re
 import subprocess
+import sys
 
 import pytest
 import yaml
@@ -23,6 +25,19 @@ def test_a_workflow_only_calls_make_and_tests_the_library_with_its_packages(name
     targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text())
     assert all(words[0] == "make" and words[1] in targets for words in called)
     assert "test-integrations" in [words[1] for words in called]
+
+
+def test_github_is_told_of_a_test_that_lacks_its_program():
+    test = f"{__file__}::test_actionlint_passes"
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", test], capture_output=True,
+        text=True, env=os.environ | {"GITHUB_ACTIONS": "true", "PATH": ""})
+    assert re.search(r"(?m)^::warning .*actionlint", done.stdout), done.stdout
+
+
+def test_the_demo_builds_its_image_at_each_start():
+    services = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"].values()
+    assert [each["pull_policy"] for each in services if "build" in each] == ["build"]
 
 
 def test_the_demo_publishes_its_ports_on_loopback_only():
