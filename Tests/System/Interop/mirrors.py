@@ -4,6 +4,7 @@ import http.server
 import json
 import subprocess
 import threading
+import time
 
 from support import DISCOVERY, eventually, free_port, get, start_node
 
@@ -58,7 +59,7 @@ class Proxy(http.server.ThreadingHTTPServer):
     def __init__(self, target):
         super().__init__(("127.0.0.1", 0), ProxyHandler)
         self.target, self.failing, self.requests, self.statuses = target, "none", [], []
-        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.url, self.delay = f"http://127.0.0.1:{self.server_port}", 0
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def handle_error(self, *_):
@@ -70,6 +71,7 @@ class ProxyHandler(http.server.BaseHTTPRequestHandler):
         self.server.requests.append((self.path, self.headers))
         if self.path.startswith(self.server.failing):
             return self.send_error(500)
+        time.sleep(self.server.delay)
         link = http.client.HTTPConnection(self.server.target)
         link.request("GET", self.path, headers=dict(self.headers))
         reply = link.getresponse()

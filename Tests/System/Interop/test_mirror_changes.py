@@ -191,9 +191,10 @@ def test_a_service_that_cannot_be_read_holds_up_no_other(programs, consul, node)
 def test_a_list_ends_although_a_blocking_query_keeps_failing(programs, consul, node):
     consul.add("a", "web")
     proxy = Proxy(consul.address)
-    proxy.failing = "/v1/health/state"
-    Mirror(programs, "consul", proxy.url, node).says("HTTP status 500")
-    eventually(lambda: listed(node, "web") == copies("a"))
+    # A failed query is repeated each second, so a failure falls into every list.
+    proxy.failing, proxy.delay = "/v1/health/state", 1.5
+    Mirror(programs, "consul", proxy.url, node).says("HTTP status 500", 30)
+    eventually(lambda: listed(node, "web") == copies("a"), 30)
 
 
 def test_a_source_that_becomes_a_node_is_not_copied(programs, consul, node):
@@ -204,7 +205,8 @@ def test_a_source_that_becomes_a_node_is_not_copied(programs, consul, node):
     send(node, "PUT", "/v1/agent/service/register", {"Name": "moved", "Address": "10.1.0.2"})
     proxy.target = node
     consul.process.kill()
-    mirror.says("is a Discovery node")
+    # The node may hold a blocking query with Consul's index to its end.
+    mirror.says("is a Discovery node", 60)
     send(node, "PUT", "/v1/agent/service/deregister/moved")
     assert (listed(node, "moved"), listed(node, "web")) == ([], copies("a"))
 

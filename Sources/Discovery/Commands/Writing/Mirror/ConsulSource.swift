@@ -26,6 +26,8 @@ struct ConsulSource: MirrorSource {
     private let watch: ConsulWatch?
     /// By the folded name.
     private var services: [String: Listing] = [:]
+    /// The folded name of the service that each hostname has last arrived in.
+    private var serviceOf: [String: String] = [:]
     private var problems: [String] = []
     private var urgent: Set<String> = []
     /// The rest of the present sweep, the next service last.
@@ -91,7 +93,7 @@ struct ConsulSource: MirrorSource {
         return sweepTimes.end + (needsSweep ? length : max(20 * length, Self.sweepInterval))
     }
 
-    private mutating func forget() { (services, sweep, urgent) = ([:], [], []) }
+    private mutating func forget() { (services, serviceOf, sweep, urgent) = ([:], [:], [], []) }
 
     private mutating func takeNews(within time: TimeSpan) -> ConsulWatch.News? {
         guard let news = watch?.take(within: time) else { return nil }
@@ -134,7 +136,6 @@ struct ConsulSource: MirrorSource {
             (services, read) = (services.mapValues(\.afterFailure), read.mapValues(\.afterFailure))
         }
         if isOfSweep { sweepTimes.end = now }
-        urgent.formUnion(formerServices(ofInstancesIn: read))
         return names.compactMap { name in
             if let listing = read[name] { return replace(name, by: listing) }
             return yieldsAll ? Part(name: name, members: services[name]?.copies ?? []) : nil
@@ -142,18 +143,19 @@ struct ConsulSource: MirrorSource {
     }
 
     /// An ID that registers under another name does not raise the index of its old service.
-    private func formerServices(ofInstancesIn read: [String: Listing]) -> [String] {
-        var arrived: Set<String> = []
-        for (name, listing) in read {
-            let known = services[name]?.copies.map(\.key.hostname) ?? []
-            arrived.formUnion(Set(listing.copies.map(\.key.hostname)).subtracting(known))
+    private mutating func findRenames(to name: String, listing new: Listing) {
+        let known = Set(services[name]?.copies.map(\.key.hostname) ?? [])
+        let listed = Set(new.copies.map(\.key.hostname))
+        for gone in known.subtracting(listed) where serviceOf[gone] == name {
+            serviceOf[gone] = nil
         }
-        if arrived.isEmpty { return [] }
-        return services.filter { $1.copies.contains { arrived.contains($0.key.hostname) } }
-            .map(\.key)
+        for arrived in listed.subtracting(known) {
+            if let former = serviceOf.updateValue(name, forKey: arrived) { urgent.insert(former) }
+        }
     }
 
     private mutating func replace(_ name: String, by new: Listing) -> Part {
+        findRenames(to: name, listing: new)
         var new = new
         let listed = Set(new.copies.map(\.key))
         let before = services[name]?.readAt == nil ? nil : services[name]
