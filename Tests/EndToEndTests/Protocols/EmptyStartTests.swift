@@ -54,7 +54,8 @@ extension SideBySideTests {
             #expect(before.stop(SIGKILL) != .none)
 
             let node = try NodeProcess(NodeProcess.foreignProtocols)
-            #expect(try refused(by: node) == [])
+            // A full list would explain the delta.
+            if sign != .eurekaDelta { #expect(try refused(by: node) == []) }
             try give(sign, to: node, latest: latest)
             #expect(try refused(by: node) == Self.allReads)
             #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)

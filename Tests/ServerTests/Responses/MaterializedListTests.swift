@@ -142,6 +142,22 @@ import Testing
         #expect(try count() == 1)
     }
 
+    @Test func `a delta has the instances whose weight comes or goes with another protocol`() throws
+    {
+        func weights() throws -> (instances: Int, shown: Int) {
+            let text = try rig.read(rig.eureka(.delta)).body.text
+            return (text.ranges(of: "instanceId").count, text.ranges(of: #""weight":"10""#).count)
+        }
+        let (native, record) = (Sample(hostname: "native"), (EurekaRecord.key, "{}"))
+        try rig.register(Sample(hostname: "of-eureka", metadata: [record]))
+        rig.node.registry.changeLog = ChangeLog()
+        try rig.register(native)
+        #expect(try weights() == (2, 2))
+        rig.node.registry.changeLog = ChangeLog()
+        try rig.cancel(try native.instance().key)
+        #expect(try weights() == (2, 0))
+    }
+
     @Test func `a filter's limit holds for the whole list, however it has grown`() throws {
         let pattern = "(a|b|c|d)*" + String(repeating: "[a-y]?", count: 60) + "z"
         let filter = try Filter(#"ServiceMeta.k matches "\#(pattern)""#, for: Selectors.catalog)
