@@ -10,7 +10,7 @@ struct ConsulChecks {
     var all: [ConsulCheck] = []
     var fixed: [FixedCheck] = []
 
-    private static let checksKey = "discovery.consul.checks"
+    private static let checksKey = API.Check.consulKey
     static let fixedKey = MachineRecords.fixedChecksKey
     static let reportsKey = Orders.reportsKey
     /// Consul removes nothing sooner.
