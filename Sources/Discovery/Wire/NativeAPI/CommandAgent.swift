@@ -2,4 +2,6 @@
 /// such a client as a consumer.
 package enum CommandAgent {
     package static let name = "discovery-command"
+    /// Tells `run` and `watch` from the other commands.
+    package static let sidecarHeader = "discovery-sidecar"
 }

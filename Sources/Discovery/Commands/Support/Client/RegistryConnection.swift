@@ -11,7 +11,7 @@ final class RegistryConnection: Sendable {
     let nodes: [Endpoint]
     let deadline: Deadline
     private let transport: Transport
-    private let isConsumer: Bool
+    private let isSidecar: Bool
     private let failover: Mutex<Failover<Endpoint>>
     private let avoided = Mutex<[Endpoint]>([])
     /// Enough for a response about some three million instances.
@@ -21,13 +21,13 @@ final class RegistryConnection: Sendable {
     /// The HTTP statuses that blame the size of a request, whatever the state of other nodes.
     private static let tooLarge = [413, 414, 431]
 
-    /// `isConsumer`: whether the nodes are to list this program among the consumers of the apps
-    /// that it polls.
+    /// `isSidecar`: the command acts for a program, as `run` and `watch` do. Nodes then count its
+    /// polls as a consumer's, and `forward` stands in for the nodes in an outage.
     init(
-        _ nodes: [Endpoint], until deadline: Deadline = .none, isConsumer: Bool = false,
+        _ nodes: [Endpoint], until deadline: Deadline = .none, isSidecar: Bool = false,
         over transport: Transport? = nil
     ) throws(CommandFailure) {
-        (self.nodes, self.deadline, self.isConsumer) = (nodes, deadline, isConsumer)
+        (self.nodes, self.deadline, self.isSidecar) = (nodes, deadline, isSidecar)
         self.transport = if let transport { transport } else { try Transport(for: nodes) }
         failover = Mutex(Failover(nodes))
     }
@@ -138,7 +138,8 @@ final class RegistryConnection: Sendable {
                 call.headers.append(("Content-Type", "application/x-www-form-urlencoded"))
                 call.body = Array(form.utf8)
             }
-            if !isConsumer || route != .polls {
+            if isSidecar { call.headers.append((CommandAgent.sidecarHeader, "1")) }
+            if !isSidecar || route != .polls {
                 call.headers.append(("User-Agent", CommandAgent.name))
             }
             if let hold { call.headers.append(("x1-bmspy-timeout", "\(hold)")) }

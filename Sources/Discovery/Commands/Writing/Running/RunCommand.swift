@@ -85,7 +85,8 @@ struct RunCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         // Before the first thread starts, so that all threads leave these signals to this one.
         let signals = SignalQueue()
-        let registration = try Registered(self, try nodes.connect(isFollowing: true))
+        let registry = try RegistryConnection(try nodes.addresses, isSidecar: true)
+        let registration = try Registered(self, registry)
         let child = try ChildProgram(program)
         registration.begin()
         let code = follow(child, registration, signals)

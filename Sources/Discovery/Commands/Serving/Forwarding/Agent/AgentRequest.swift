@@ -60,7 +60,7 @@ struct AgentRequest: Sendable {
 
     /// An operator wants the present state, and has to learn that a write was not carried out.
     var isOfOperator: Bool {
-        header("user-agent") == CommandAgent.name && header("discovery-sidecar") == nil
+        header("user-agent") == CommandAgent.name && header(CommandAgent.sidecarHeader) == nil
     }
 
     // MARK: Times
