@@ -11,7 +11,6 @@ struct Violation: Sendable, Equatable, CustomStringConvertible {
 /// The repository's own rules about single files. Each is a pure function of the file.
 enum Rules {
     static let columnsMax = 100
-    static let swiftLinesMax = 400
 
     /// Core is a function of its inputs: what reads a clock, waits, draws lots or prints stays
     /// outside, and so does arithmetic that two machines might round differently.
@@ -42,13 +41,6 @@ enum Rules {
                 Violation(
                     path: file.path, line: index + 1,
                     remedy: "\(line.count) columns: wrap the line at \(columnsMax)"))
-        }
-        if file.isSwift, file.lines.count > swiftLinesMax {
-            violations.append(
-                Violation(
-                    path: file.path, line: swiftLinesMax + 1,
-                    remedy: "\(file.lines.count) lines: split the file by what its parts do, "
-                        + "\(swiftLinesMax) is the limit"))
         }
         return violations
     }

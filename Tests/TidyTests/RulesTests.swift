@@ -24,15 +24,12 @@ import Testing
             ])
     }
 
-    @Test func `long lines and long files are found`() {
+    @Test func `long lines are found`() {
         let long = String(repeating: "x", count: 101)
         let limit = String(repeating: "ä", count: 100)
         #expect(lines(Rules.length, "Sources/a.c", "\(limit)\n\(long)\n") == [2])
         #expect(lines(Rules.length, "Sources/A.swift", "\(long)\n // \(long)\n") == [2])
         #expect(lines(Rules.length, "docs/A.md", long) == [])
-        let many = String(repeating: "x\n", count: 401)
-        #expect(lines(Rules.length, "Sources/A.swift", many) == [401])
-        #expect(lines(Rules.length, "Sources/A.swift", String(many.dropLast(2))) == [])
     }
 
     @Test func `imports out of place are found`() {

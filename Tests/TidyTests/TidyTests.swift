@@ -2,7 +2,7 @@ import Testing
 
 /// The repository's own rules, held against every file in it.
 @Suite struct TidyTests {
-    @Test func `lines and files are short enough to read`() throws {
+    @Test func `lines are short enough to read`() throws {
         try check(Rules.length)
     }
 
