@@ -237,8 +237,9 @@ lint:
 	@command -v flake8 >/dev/null && command -v shellcheck >/dev/null && \
 	    command -v mypy >/dev/null && [ -d /usr/lib/python3/dist-packages/dns ] || \
 	    { $(APT_INSTALL) flake8 shellcheck mypy python3-dnspython; }
-	flake8 --max-line-length 100 Tests/System bench/Zones
-	mypy --strict --cache-dir=/dev/null Tests/System/Chaos bench/Zones
+	flake8 --max-line-length 100 Tests/System Tests/Scripts bench/Zones
+	mypy --strict --cache-dir=/dev/null Tests/System/Chaos Tests/Scripts bench/Zones
+	python3 Tests/Scripts/integrations.py
 	shellcheck $(call scripts,sh)
 	@files='$(call scripts,js)'; [ -n "$$files" ] || exit 0; \
 	    command -v eslint >/dev/null || { $(APT_INSTALL) eslint; }; \
