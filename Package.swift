@@ -52,7 +52,13 @@ let program: [Target] = [
     // docs/internals/architecture.md describes these modules.
     module("Model"),
     module("Text", uses: ["DiscoveryModel"]),
-    module("Core", uses: ["DiscoveryModel"]),
+    module(
+        "Core", uses: ["DiscoveryModel"],
+        exclude: [
+            "README.md", "Balancing/README.md", "Cluster/README.md", "Events/README.md",
+            "Health/README.md", "Leases/README.md", "Node/README.md", "Persistence/README.md",
+            "Registry/README.md", "State/README.md", "Traffic/README.md", "Watch/README.md",
+        ]),
     module("GoNodes", uses: ["DiscoveryCore"]),
     module("Wire", uses: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"]),
     module("Filter"),
@@ -63,7 +69,8 @@ let program: [Target] = [
         uses: [
             "CLibevent", "CDiscoveryNghttp2", "CDiscoveryOpenSSL", "CDiscoveryResolver",
             "CDiscoveryZlib",
-        ]),
+        ],
+        exclude: ["README.md"]),
     module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"]),
     module(
         "ProtocolKit",
@@ -74,13 +81,15 @@ let program: [Target] = [
             "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
             "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "CDiscoveryCrash",
             "CDiscoveryOpenSSL", "CDiscoveryTOML",
-        ] + protocols.map { .byName(name: $0.name) }),
+        ] + protocols.map { .byName(name: $0.name) },
+        exclude: ["README.md"]),
     module(
         "Commands",
         uses: [
             "DiscoveryShared", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryStore",
             "DiscoveryCommandLine", "DiscoveryProtocolKit", "DiscoveryConsul", "DiscoveryEureka",
-        ]),
+        ],
+        exclude: ["README.md", "Serving/Forwarding/README.md"]),
     .executableTarget(
         name: "Discovery",
         dependencies: [
@@ -227,10 +236,10 @@ let package = Package(
 
 // MARK: Building blocks
 
-func module(_ folder: String, uses: [Target.Dependency] = []) -> Target {
+func module(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = []) -> Target {
     .target(
         name: "Discovery\(folder)", dependencies: uses, path: "Sources/Discovery/\(folder)",
-        swiftSettings: .strict)
+        exclude: exclude, swiftSettings: .strict)
 }
 
 func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = []) -> Target {
