@@ -222,7 +222,7 @@ private func leases(slots: UInt32) -> Leases {
     @Test func `after an empty start, a client that knows more silences the node for a minute`() {
         var readiness = Readiness(settings: NodeSettings(), at: step(at: 0).moment)
         #expect(!readiness.withholdsEmpty(at: instant(1)))
-        readiness.noteChangesWanted()
+        readiness.noteChangesWanted(by: 0)
         #expect(
             readiness.withholdsEmpty(at: instant(59)) && !readiness.withholdsEmpty(at: instant(60)))
     }

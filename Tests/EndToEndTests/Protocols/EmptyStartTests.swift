@@ -54,8 +54,7 @@ extension SideBySideTests {
             #expect(before.stop(SIGKILL) != .none)
 
             let node = try NodeProcess(NodeProcess.foreignProtocols)
-            // A full list would explain the delta.
-            if sign != .eurekaDelta { #expect(try refused(by: node) == []) }
+            #expect(try refused(by: node) == [])
             try give(sign, to: node, latest: latest)
             #expect(try refused(by: node) == Self.allReads)
             #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)
@@ -73,7 +72,8 @@ extension SideBySideTests {
             case .poll:
                 let target = "/discovery/polls?env=dev&appid=demo.app&latest_timestamp=\(latest)"
                 #expect(try node.get(target, ["x1-bmspy-timeout: 100"]).code == -304)
-            case .eurekaDelta: #expect(try node.get("/eureka/apps/delta").status == 503)
+            case .eurekaDelta:
+                #expect(try node.get("/eureka/apps/delta", ["User-Agent: other"]).status == 503)
             case .eurekaHeartbeat:
                 #expect(try node.send("PUT", "/eureka/apps/DEMO.APP/h1").status == 404)
             case .consulHeartbeat:
@@ -111,13 +111,13 @@ extension SideBySideTests {
             #expect(try node.get("/eureka/apps/delta").status == 503)
         }
 
-        @Test(arguments: [("node", 200), ("Java-EurekaClient/v2.0.4", 503)])
-        func `Eureka's empty list explains a call for a delta, unless Java has read it`(
-            agent: String, status: Int
+        @Test(arguments: [("node", "node", 200), ("node", "other", 503), ("Java", "Java", 503)])
+        func `Eureka's empty list explains only its reader's call for a delta, unless that is Java`(
+            reader: String, caller: String, status: Int
         ) throws {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
-            #expect(try node.get("/eureka/apps", ["User-Agent: \(agent)"]).status == 200)
-            #expect(try node.get("/eureka/apps/delta").status == status)
+            #expect(try node.get("/eureka/apps", ["User-Agent: \(reader)"]).status == 200)
+            #expect(try node.get("/eureka/apps/delta", ["User-Agent: \(caller)"]).status == status)
         }
 
         @Test func `the clients of a new node are never refused`() throws {

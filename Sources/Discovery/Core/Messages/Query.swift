@@ -95,8 +95,8 @@ package struct Query: Sendable {
     /// For a catalog: a provider looks whether it has to register. A refusal would keep the
     /// provider away, so a node that is not ready gives what it has.
     package var isOfProvider = false
-    /// For a catalog: the client may go on to ask for changes, even if the catalog is empty.
-    package var leadsToChanges = false
+    /// Names a client that may ask for changes although its catalog is empty; otherwise 0.
+    package var eagerClient: UInt32 = 0
     /// Only for a `ReadReport`.
     package var weightUse = WeightUse.unknown
 

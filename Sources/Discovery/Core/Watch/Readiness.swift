@@ -29,8 +29,8 @@ struct Readiness {
     private var emptyStartEnd: Instant
     /// Whether a client has shown that it knows more than the node.
     private var isBehindClients = false
-    /// Whether a client was given a catalog that is a reason to ask for deltas.
-    private var hasGivenCatalog = false
+    /// Who was given a catalog that is a reason to ask for deltas. Nil: any client may have one.
+    private var catalogReaders: Set<UInt32>? = []
     /// Whether each peer is reachable and has been compared with. Kept up only until `isComplete`.
     var isInStepWithPeers = false
     private var hasPaused = false
@@ -155,8 +155,13 @@ struct Readiness {
         if isFromBefore(known, present: present) { isBehindClients = true }
     }
 
-    mutating func noteCatalogGiven() { hasGivenCatalog = true }
+    mutating func noteCatalogGiven(hasApp: Bool, to client: UInt32) {
+        if hasApp { catalogReaders = nil }
+        if client != 0, catalogReaders?.count ?? 0 < 1_024 { catalogReaders?.insert(client) }
+    }
 
     /// A client that asks for changes holds a catalog.
-    mutating func noteChangesWanted() { if !hasGivenCatalog { isBehindClients = true } }
+    mutating func noteChangesWanted(by client: UInt32) {
+        if catalogReaders?.contains(client) == false { isBehindClients = true }
+    }
 }

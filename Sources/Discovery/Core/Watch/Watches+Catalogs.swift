@@ -14,7 +14,7 @@ extension Watches {
         guard let wait = query.wait else {
             if isWithheld(index, from: 0, registry, at: now) { return .notReady }
             let hasApp = catalogs.hasApp(index, besides: nodesApp(registry))
-            if hasApp || query.leadsToChanges { readiness.noteCatalogGiven() }
+            readiness.noteCatalogGiven(hasApp: hasApp, to: query.eagerClient)
             return catalog(index, registry, at: now)
         }
         let latest = catalogs.latest(index)
@@ -62,7 +62,6 @@ extension Watches {
     /// If the changes do not lead to the node's catalog, the client takes that instead. After an
     /// empty start it would lose each app that has not registered again.
     mutating func readChanges(of env: [UInt8], _ registry: Registry, at now: Instant) -> Outcome {
-        readiness.noteChangesWanted()
         if readiness.isProtected || readiness.withholdsEmpty(at: now) { return .notReady }
         let index = catalogs.ensure(env)
         defer { catalogs.tidy(index) }

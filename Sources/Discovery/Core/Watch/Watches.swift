@@ -188,7 +188,9 @@ struct Watches {
             return readCatalogAsItIs(of: env, registry, at: step.now)
         case .catalog(let env, let latest):
             return readCatalog(id, of: env, since: latest, query, registry, in: &step)
-        case .changes(let env): return readChanges(of: env, registry, at: step.now)
+        case .changes(let env):
+            readiness.noteChangesWanted(by: query.eagerClient)
+            return readChanges(of: env, registry, at: step.now)
         case .allCatalogs, .everything:
             let nodes = nodesApp(registry).map { registry.apps[Int($0)].instanceCount }
             let holdsOnlyNodes = registry.instanceCount == nodes ?? 0

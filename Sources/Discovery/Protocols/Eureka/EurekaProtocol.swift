@@ -136,8 +136,12 @@ private struct EurekaRoutes {
             let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
             var query = Query(scope, needsAllInstances: list.kind != .all && list.kind != .delta)
             // Netflix's client asks for no delta while its list is empty. eureka-js-client does.
-            query.leadsToChanges =
-                list.kind == .all && request.text(of: "User-Agent")?.contains("Java") != true
+            let agent = request.text(of: "User-Agent") ?? ""
+            if !query.needsAllInstances, !agent.contains("Java") {
+                let name = "\(request.clientAddress) \(agent)"
+                query.eagerClient =
+                    UInt32(truncatingIfNeeded: ByteHash.common.wide(name.utf8.span)) | 1
+            }
             return .operation(.query(query), AnyEncoder(list))
         }
     }
