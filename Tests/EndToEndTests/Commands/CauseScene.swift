@@ -73,7 +73,8 @@ struct CauseScene {
         expect("consul.host", "failing", "its machine fails a check")
         let entry = """
             {"Node":"db","Address":"192.0.2.1","Service":{"ID":"s","Service":"consul.catalog"},
-            "Check":{"Name":"disk","ServiceID":"s","Status":"critical","Output":"full"}}
+            "Check":{"CheckID":"_nomad-check-1","Name":"disk","ServiceID":"s",
+            "Status":"critical","Output":"full"}}
             """
         try node.send("PUT", "/v1/catalog/register", entry)
         expect("consul.catalog", "failing", Self.fullDisk)

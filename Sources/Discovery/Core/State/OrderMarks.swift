@@ -64,11 +64,12 @@ extension InstanceContent {
         } ?? .passing
     }
 
-    /// Whether a check that no node runs is critical. Consul shows a maintenance as such a check,
-    /// with an ID that begins with an underscore.
+    /// Whether a check that no node runs is critical. A maintenance is none.
     var reportsFailedCheck: Bool {
         let fixed = value(for: MachineRecords.fixedChecksKey) ?? []
-        let isPlanned = fixed.contains(#""id":"_"#.utf8)
+        let isPlanned = ["service", "node"].contains {
+            fixed.contains(#""_\#($0)_maintenance"#.utf8)
+        }
         return reportedState == .critical
             || !isPlanned && fixed.contains(#""status":"critical""#.utf8)
     }
