@@ -30,8 +30,12 @@ def copy_once(programs, eureka, node, *flags, env=None):
 
 
 def follow_advice(compared, eureka, node):
-    (line,) = [each for each in compared.stderr.splitlines() if "--prune --force" in each]
+    (line,) = [each for each in compared.stderr.splitlines() if "--prune" in each]
     words = shlex.split(line.partition(": discovery ")[2].replace("URL", eureka.url))
+    if "not compared" in line:
+        # Such copies may be live, so the command still asks for --force.
+        assert subprocess.run([DISCOVERY, *words, "--server", node]).returncode == 1
+        words.append("--force")
     subprocess.run([DISCOVERY, *words, "--server", node], check=True)
 
 

@@ -124,7 +124,10 @@ struct Mirror {
 
     private func zonesOfCopies(in target: ImportedInstances) throws(CommandFailure) -> Set<String> {
         do {
-            return Set(try target.read()?.keys.map(\.zone) ?? [])
+            var held = try target.read()
+            // A node that has just started gives its copies only when asked for a part.
+            if held == nil { held = try target.read(partial: true) }
+            return Set(held?.keys.map(\.zone) ?? [])
         } catch {
             // A mirror may start before the nodes have its token.
             throw options.isFollowing ? .unreachable(error.description) : error

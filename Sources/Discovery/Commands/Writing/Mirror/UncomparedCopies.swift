@@ -48,14 +48,15 @@ struct UncomparedCopies {
     func report(kind: String) -> Int {
         var doubledCount = 0
         for (name, instances) in copies.sorted(by: { $0.key < $1.key }) {
-            var command = "discovery mirror \(kind) URL --env \(env) --name \(name) --prune --force"
+            var command = "discovery mirror \(kind) URL --env \(env) --name \(name) --prune"
             if name == comparison?.name {
                 let apps = Set(instances.map(\.key.appid)).sorted().prefix(Self.servicesMax)
                 let list = apps.joined(separator: ",").replacing("'", with: #"'\''"#)
                 command += " --service '\(list)'"
             }
             let doubled = instances.count { isDoubled($0, of: name) }
-            if doubled > 0 { doubledCount += 1 }
+            // Other copies may be live ones, behind a mistyped URL or of another team.
+            if doubled > 0 { (doubledCount, command) = (doubledCount + 1, command + " --force") }
             let finding =
                 doubled > 0
                 ? "\(many(doubled, "provider")) of this source also copied under the name \(name); "
