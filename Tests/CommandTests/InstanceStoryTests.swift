@@ -26,6 +26,12 @@ struct InstanceStoryTests {
         #expect(sentence.hasPrefix("h1 is gone because 10.0.0.9 deregistered it at 1970-01-01"))
     }
 
+    @Test func `a line feed in a user's text begins no line`() throws {
+        let story = try story(
+            #"{"time":2000000000,"kind":"cancelled","author":"10.0.0.9","principal":"a\nb"}"#)
+        #expect(story.sentence?.contains("because a?b (") == true)
+    }
+
     @Test func `the principal that has cancelled an instance is named`() throws {
         let story = try story(
             #"{"time":2000000000,"kind":"cancelled","author":"10.0.0.9","principal":"shop"}"#)

@@ -18,7 +18,7 @@ struct OptionWord {
     var value: String? { attached == "" ? nil : attached }
 
     /// Any other word with one dash is a mistyped option, and must not end a script's step with 0.
-    var asksForHelp: Bool { ["-h", "-help", "--help"].contains(name) }
+    var asksForHelp: Bool { ["-h", "--help"].contains(name) || name == "-help" && attached == nil }
 }
 
 /// The words of one command, sorted by their roles. No value is interpreted yet.

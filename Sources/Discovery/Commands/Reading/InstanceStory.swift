@@ -51,7 +51,10 @@ struct InstanceStory {
                 part(in: zone).sentence.map { "In \(zone): \($0)" }
             }.joined(separator: "\n")
         }
-        guard let now = presence(hostname) ?? absence(hostname) else { return nil }
+        // A check's output may have line feeds, and must not pose as a further sentence.
+        guard let now = (presence(hostname) ?? absence(hostname)).map(Message.shown) else {
+            return nil
+        }
         let moves = events.count { $0.kind == .moved }
         if moves < 2 { return now }
         return now

@@ -29,8 +29,8 @@ struct InstanceNames {
                 let story = try registry.askIfServed(.why, fields)?.data(API.Story.self)
                 remembered += story?.events.map { ($0.zone, $0.hostname) } ?? []
             }
-        } catch .refused {
-            isReadable = false
+        } catch .refused(let code, _) {
+            isReadable = code != -403
         }
     }
 
