@@ -67,9 +67,11 @@ enum Rules {
             }
             if protocols.contains(where: { module == "Discovery\($0)" }),
                 !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift",
-                !file.isUnder("Sources/Discovery/Commands/Writing/Mirror")
+                !file.isUnder("Sources/Discovery/Commands/Writing/Mirror"),
+                !file.isUnder("Sources/Discovery/Commands/Serving/Forwarding")
             {
-                return "only Protocols.swift and the mirror name a protocol: go through the gateway"
+                return
+                    "only Protocols.swift, the mirror and forward name a protocol: use the gateway"
             }
             // The rest of Foundation brings 40 MB of Unicode tables.
             if module.hasPrefix("Foundation"), module != "FoundationEssentials" {

@@ -68,7 +68,10 @@ class Site:
         self.process.wait()
 
     def up(self):
-        self.process.send_signal(signal.SIGCONT) if self.stop == signal.SIGSTOP else self.start_node()
+        if self.stop == signal.SIGSTOP:
+            self.process.send_signal(signal.SIGCONT)
+        else:
+            self.start_node()
         eventually(lambda: "after an outage" in self.log.read_text())
 
     def add(self, name):
@@ -154,7 +157,8 @@ def test_run_and_watch_start_but_other_commands_cannot_tell(site, stop, dev_env)
     old.wait(20)
     assert [command("fetch", "pay"), command("cancel", "pay", "p1")] == [3, 3]
     site.up()
-    eventually(lambda: instances(site.node, "new", "dev") and not instances(site.node, "old", "dev"))
+    eventually(lambda: instances(site.node, "new", "dev"))
+    eventually(lambda: not instances(site.node, "old", "dev"))
     assert instances(site.node, "pay", "dev")
     new.terminate()
     new.wait(20)
@@ -194,9 +198,10 @@ def test_a_write_is_carried_out_after_a_half_close(site):
 def test_a_refresh_is_no_consumer_even_in_the_dialect_of_a_client(site):
     target = f"http://{site.node}/discovery/polls?env=dev&appid=pay&latest_timestamp=0&hostname="
     get(target + "refresh", {"User-Agent": "blademaster discovery-command"})
-    assert "refresh" not in get(f"http://{site.node}/discovery/consumers?env=dev&appid=pay")
+    consumers = f"http://{site.node}/discovery/consumers?env=dev&appid=pay"
+    assert "refresh" not in get(consumers)
     get(target + "program", {"User-Agent": "blademaster"})
-    eventually(lambda: "program" in get(f"http://{site.node}/discovery/consumers?env=dev&appid=pay"))
+    eventually(lambda: "program" in get(consumers))
 
 
 def test_a_stop_without_a_folder_names_each_lost_write(site):

@@ -71,8 +71,8 @@ final class HealingChecker: Checker {
         let held = world.instance(provider.key, on: host)?.version ?? .min
         let writes = world.oracle.writes(of: provider.key)
         if writes.contains(where: { $0.kind == .cancel && $0.version >= held }) { return false }
-        // The provider has moved to another zone, and that write is still behind a thin link. So the
-        // node asks the former zone for the heartbeats.
+        // The provider has moved to another zone, and that write is still behind a thin link. So
+        // the node asks the former zone for the heartbeats.
         if world.options.faults.contains(.thinLinks), !profile.isPermanent,
             Set(writes.filter { $0.version >= held }.map { world.hosts[$0.host].zone }).count > 1
         {

@@ -12,7 +12,7 @@ struct AgentStep {
     }
 
     let now: Instant
-    /// Makes a write survive a restart, or returns why it cannot. The acknowledgement depends on it.
+    /// Makes a write survive a restart, or returns why it cannot. No client is told before.
     let save: (DueWrite) -> String?
     /// To be carried out in this order.
     var actions: [Action] = []
