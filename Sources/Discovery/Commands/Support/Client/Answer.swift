@@ -23,7 +23,11 @@ struct Answer {
                 text = "\(route.name) needs a node of release \(release) or later (\(text))"
             }
             throw .refused(code: reply.status, message: text)
-        case .success(let reply): throw .unreachable("answered with HTTP status \(reply.status)")
+        case .success(let reply):
+            // `discovery forward` gives the cause in the body.
+            let text = String(decoding: reply.body.prefix(200), as: UTF8.self)
+            let cause = reply.status == 503 && !text.isEmpty ? ": \(text)" : ""
+            throw .unreachable("answered with HTTP status \(reply.status)\(cause)")
         }
         do throws(Rejection) {
             tree = try JSONTree.read(body.span, "the answer")

@@ -44,6 +44,10 @@ struct AgentResponse: Sendable {
     }
 
     static func unavailable(_ cause: String, for request: AgentRequest) -> Self {
+        // To a command, a code would be the registry's refusal.
+        if request.isOfOperator {
+            return Self(status: 503, contentType: "text/plain", body: Array(cause.utf8))
+        }
         let native = native(-503, cause)
         return request.isNative ? native : Self(status: 503, contentType: json, body: native.body)
     }
