@@ -48,22 +48,33 @@ struct JSONOutline {
     }
 
     private static func end(ofValueAt start: Int, in text: Span<UInt8>) -> Int {
-        var (index, depth) = (start, 0)
+        var (index, depth, quotes) = (start, 0, UInt8(0))
         while index < text.count {
-            switch text[index] {
-            case UInt8(ascii: "\""):
-                index += 1
-                while index < text.count, text[index] != UInt8(ascii: "\"") {
-                    index += text[index] == UInt8(ascii: "\\") ? 2 : 1
-                }
-            case UInt8(ascii: "{"), UInt8(ascii: "["): depth += 1
-            case UInt8(ascii: "}"), UInt8(ascii: "]"):
+            if depth > 0 { index = skipPlain(from: index, in: text, quotes: &quotes) }
+            guard index < text.count else { break }
+            switch (text[index], quotes.isMultiple(of: 2)) {
+            case (UInt8(ascii: "\""), _): quotes &+= 1
+            case (UInt8(ascii: "\\"), _): index += 1
+            case (UInt8(ascii: "{"), true), (UInt8(ascii: "["), true): depth += 1
+            case (UInt8(ascii: "}"), true), (UInt8(ascii: "]"), true):
                 if depth == 0 { return index }
                 depth -= 1
-            case UInt8(ascii: ","), UInt8(ascii: ":"): if depth == 0 { return index }
+            case (UInt8(ascii: ","), true), (UInt8(ascii: ":"), true):
+                if depth == 0 { return index }
             default: break
             }
             index += 1
+        }
+        return text.count
+    }
+
+    /// Goes to the next of `[\]{|}`, and counts quotation marks without a branch.
+    private static func skipPlain(from start: Int, in text: Span<UInt8>, quotes: inout UInt8) -> Int
+    {
+        for index in start..<text.count {
+            let byte = text[index]
+            if (byte | 0x20) &- UInt8(ascii: "{") < 3 { return index }
+            quotes &+= byte == UInt8(ascii: "\"") ? 1 : 0
         }
         return text.count
     }

@@ -46,7 +46,7 @@ struct Poll {
     /// list without a body.
     func lists(in body: [UInt8]) -> [(key: ListKey, list: AgentResponse, version: Int64)] {
         let outline = JSONOutline(body, depth: isSingle ? 2 : 3)
-        let missing = outline["error"]?.tree["-404"].items.map(\.text) ?? []
+        let missing = outline["error"]?["-404"]?.tree.items.map(\.text) ?? []
         return apps.compactMap { app in
             guard let key = app.key else { return nil }
             if missing.contains(app.name) { return (key, AgentResponse(), 0) }
