@@ -166,13 +166,15 @@ def test_a_crash_or_the_watchdog_leaves_a_backtrace(cluster, name):
 def test_forward_is_off_until_it_is_enabled_and_keeps_its_lists(cluster):
     machine, nodes = cluster[1], "curl -si 127.0.0.1:7170/discovery/nodes"
     assert machine.type("systemctl is-enabled discovery-forward")[1] == "disabled\n"
-    machine.run("printf 'NODES=127.0.0.1:7171\\nLISTEN=127.0.0.1:7170\\n'"
-                " | sudo tee /etc/discovery/forward")
+    machine.run(f"""
+        sudo cp /etc/discovery/environment /etc/discovery/forward
+        printf '%s\\n' NODES=https://{machine.address}:7443 DISCOVERY_CA=/etc/discovery/ca.crt \\
+            LISTEN=127.0.0.1:7170 | sudo tee -a /etc/discovery/forward""")
     machine.run("sudo systemctl enable --now discovery-forward")
-    eventually(lambda: '"code":0' in machine.type(nodes)[1])
+    eventually(lambda: '"zone":"sh001"' in machine.type(nodes)[1])
     machine.run("sudo systemctl stop discovery && sudo systemctl restart discovery-forward")
     eventually(lambda: "Age:" in machine.type(nodes)[1])
-    assert "unknown" not in machine.run(nodes)
+    assert '"zone":"sh001"' in machine.run(nodes)
     machine.restart()
     settle(cluster)
 
