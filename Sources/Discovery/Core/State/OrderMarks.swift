@@ -58,10 +58,8 @@ extension InstanceContent {
     /// The worst state that a Consul client has reported of its TTL checks.
     var reportedState: Health.State {
         let reports = value(for: Orders.reportsKey) ?? []
-        return [.critical, .warning].first { state in
-            let member = #""status":"\#(state.name)""#
-            return reports.indices.contains { reports[$0...].starts(with: member.utf8) }
-        } ?? .passing
+        let states: [Health.State] = [.critical, .warning]
+        return states.first { reports.contains(#""status":"\#($0.name)""#.utf8) } ?? .passing
     }
 
     /// Whether a check that no node runs is critical. A maintenance is none.

@@ -45,8 +45,6 @@ struct Evacuations {
         }
     }
 
-    var hasMachines: Bool { !machines.isEmpty }
-
     func of(zone: [UInt8]) -> Evacuation? { zones[zone] }
 
     func of(machine host: [UInt8]) -> [Evacuation] { machines[Self.hash(of: host)] ?? [] }
