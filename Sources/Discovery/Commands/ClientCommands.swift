@@ -2,7 +2,7 @@ package import DiscoveryCommandLine
 
 /// The commands that need no server in their own process, as `discovery --help` lists them.
 package enum ClientCommands {
-    /// Those that belong beside `serve`.
+    /// The commands that belong beside `serve`.
     package static let forNodes: [any ParsableCommand.Type] = [
         ReloadCommand.self, UpgradeCheckCommand.self,
     ]

@@ -29,7 +29,7 @@ struct Readiness {
     private var emptyStartEnd: Instant
     /// Whether a client has shown that it knows more than the node.
     private var isBehindClients = false
-    /// Who was given a catalog that is a reason to ask for deltas. Nil: any client may have one.
+    /// The clients that have a reason to ask for deltas. Nil once a catalog with an app was given.
     private var catalogReaders: Set<UInt32>? = []
     /// Whether each peer is reachable and has been compared with. Kept up only until `isComplete`.
     var isInStepWithPeers = false

@@ -65,7 +65,7 @@ struct AgentRequest: Sendable {
 
     // MARK: Times
 
-    /// Of a blocking query; otherwise 0. Clients begin with 0 or 1.
+    /// The index of a blocking query; otherwise 0. Clients begin with 0 or 1.
     var consulIndex: Int64 {
         guard path.hasPrefix("/v1/"), let index = parameter("index").flatMap({ Int64($0) }) else {
             return 0

@@ -10,7 +10,7 @@ struct Reachability {
         let began: Instant
         /// The nodes that have not responded to anything.
         var unresponsive: Set<Int>
-        /// Those of them whose probe has not failed quickly either.
+        /// The unresponsive nodes whose probe has not failed quickly either.
         var hanging: Set<Int>
     }
 

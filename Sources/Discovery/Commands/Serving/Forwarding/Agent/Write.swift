@@ -7,9 +7,9 @@ internal import DiscoveryWire
 /// What a registration or a deregistration is about.
 struct Write {
     enum Kind {
-        /// Of Consul's API. Many clients never send these again.
+        /// Writes of Consul's API, which many clients never send again.
         case registration, deregistration, check
-        /// Of the native API or Eureka's. A heartbeat can call for such a registration.
+        /// Writes of the native API or Eureka's. A heartbeat can call for such a registration.
         case leaseRegistration, leaseDeregistration
         /// Keeps its place among the writes of its service, but is never acknowledged.
         case immediate
