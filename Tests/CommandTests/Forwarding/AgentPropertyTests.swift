@@ -111,14 +111,17 @@ struct AgentPropertyTests {
             }
         }
 
+        private func pick<Item>(_ items: [Item]) -> Item {
+            items[Int.random(in: items.indices, using: &random)]
+        }
+
         func act() {
-            let program = (services + providers).randomElement(using: &random)!
+            let program = pick(services + providers)
             let states: [AgentWorld.NodeState] = [.up, .up, .killed, .frozen, .unable]
             switch Int.random(in: 0..<100, using: &random) {
-            case 0..<4: world.setAll(states.randomElement(using: &random)!)
+            case 0..<4: world.setAll(pick(states))
             case 4..<7:
-                world.states[Int.random(in: 0...1, using: &random)] = states.randomElement(
-                    using: &random)!
+                world.states[Int.random(in: 0...1, using: &random)] = pick(states)
             case 7: world.isDiskFull.toggle()
             case 8:
                 world.restart(with: savedLists)

@@ -77,9 +77,8 @@ final class StateFolder: Sendable {
         guard let folder = unsafe opendir(path) else { return [] }
         defer { unsafe closedir(folder) }
         var names: [String] = []
-        while let entry = unsafe readdir(folder) {
-            let start = unsafe UnsafeRawPointer(entry) + MemoryLayout<dirent>.offset(of: \.d_name)!
-            names.append(unsafe String(cString: start.assumingMemoryBound(to: CChar.self)))
+        while let entry = unsafe readdir(folder), let start = unsafe entry.pointer(to: \.d_name.0) {
+            names.append(unsafe String(cString: start))
         }
         return names
     }
