@@ -89,7 +89,7 @@ let program: [Target] = [
             "DiscoveryShared", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryStore",
             "DiscoveryCommandLine", "DiscoveryProtocolKit", "DiscoveryConsul", "DiscoveryEureka",
         ],
-        exclude: ["README.md", "Serving/Forwarding/README.md"]),
+        exclude: ["README.md", "Sidecars/Forward/README.md"]),
     .executableTarget(
         name: "Discovery",
         dependencies: [

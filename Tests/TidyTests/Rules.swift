@@ -67,8 +67,8 @@ enum Rules {
             }
             if protocols.contains(where: { module == "Discovery\($0)" }),
                 !file.isUnder("Sources/Discovery/Protocols"), file.name != "Protocols.swift",
-                !file.isUnder("Sources/Discovery/Commands/Writing/Mirror"),
-                !file.isUnder("Sources/Discovery/Commands/Serving/Forwarding")
+                !file.isUnder("Sources/Discovery/Commands/Import/Mirror"),
+                !file.isUnder("Sources/Discovery/Commands/Sidecars/Forward")
             {
                 return
                     "only Protocols.swift, the mirror and forward name a protocol: use the gateway"
