@@ -11,7 +11,7 @@ let protocols: [Target] = [
     api("DNS", uses: ["DiscoveryConsul"]),
     api("Envoy"),
     api("Eureka", uses: ["CDiscoveryExpat"]),
-    api("Prometheus"),
+    api("PrometheusTargets"),
 ]
 
 // A target's name must be unique among all packages of a dependent, and SwiftPM has no alias for a

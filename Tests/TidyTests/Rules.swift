@@ -25,7 +25,7 @@ enum Rules {
     ]
 
     static let protocols = [
-        "NativeAPI", "Consul", "Dashboard", "DNS", "Envoy", "Eureka", "Prometheus",
+        "NativeAPI", "Consul", "Dashboard", "DNS", "Envoy", "Eureka", "PrometheusTargets",
     ]
 
     static func length(_ file: SourceFile) -> [Violation] {

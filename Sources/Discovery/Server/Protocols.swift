@@ -5,7 +5,7 @@ internal import DiscoveryDashboard
 internal import DiscoveryEnvoy
 internal import DiscoveryEureka
 internal import DiscoveryNativeAPI
-internal import DiscoveryPrometheus
+internal import DiscoveryPrometheusTargets
 package import DiscoveryProtocolKit
 internal import DiscoveryShared
 

@@ -4,7 +4,7 @@ import DiscoveryProtocolKit
 import DiscoveryWire
 import Testing
 
-@testable import DiscoveryPrometheus
+@testable import DiscoveryPrometheusTargets
 @testable import DiscoveryServer
 
 /// What Prometheus is told of the instances.

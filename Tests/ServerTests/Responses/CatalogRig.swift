@@ -8,7 +8,7 @@ import Testing
 @testable import DiscoveryConsul
 @testable import DiscoveryCore
 @testable import DiscoveryEureka
-@testable import DiscoveryPrometheus
+@testable import DiscoveryPrometheusTargets
 @testable import DiscoveryServer
 
 /// A node with the caches of a real one, and no network. Each step takes a millisecond.

@@ -115,7 +115,7 @@ struct AdminPages: Sendable {
     }
 
     private var busiest: String {
-        let lines = ClientRates.busiest(
+        let lines = RateLimiter.busiest(
             metrics.services.rates, at: Clocks.now.monotonic.nanoseconds
         ).map {
             "\($0.source)\t\($0.requests)\t\($0.late)\n"

@@ -29,7 +29,7 @@ struct GatewayContext: Sendable {
     let dismissedClients = RecentRefusals<SourceAddress>()
     /// One for each loop.
     let counts: [RequestCounts]
-    let rates: [ClientRates]
+    let rates: [RateLimiter]
 
     /// Logs and counts that a client has rejected a response.
     func noteComplaint(_ reason: String, of address: String, from source: SourceAddress) {

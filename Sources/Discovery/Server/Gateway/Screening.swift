@@ -6,7 +6,7 @@ internal import DiscoveryWire
 final class Screening {
     /// Strong, as in `LoopDriver`.
     private let loop: EventLoop
-    private let rates: ClientRates
+    private let rates: RateLimiter
     private let audit: AuditLog
     private let adminListener: Int?
     private let hasLogin: Bool
@@ -36,7 +36,7 @@ final class Screening {
         if request.wasPostponed || request.listener == adminListener { return false }
         let verdict = rates.judge(request.source, at: Int64(clamping: loop.monotonicNanoseconds))
         if verdict == .serve || peers.knows(request) { return false }
-        if verdict == .refuse { throw ClientRates.rejection }
+        if verdict == .refuse { throw RateLimiter.rejection }
         loop.postpone(request.ticket)
         return true
     }

@@ -117,7 +117,7 @@ final class StreamGateway {
         }
         let verdict = context.rates[loop.index].judge(
             client.stream.source, at: Int64(clamping: loop.monotonicNanoseconds))
-        if verdict == .refuse { throw ClientRates.rejection }
+        if verdict == .refuse { throw RateLimiter.rejection }
         for subscription in request.begun {
             end(subscription.name, of: client)
             let wait = client.add(subscription, isKnownShared: request.isKnownShared)

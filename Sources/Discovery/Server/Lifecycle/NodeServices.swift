@@ -15,7 +15,7 @@ struct NodeServices: Sendable {
     let memory: MemoryBudget
     let loops: [LoopHandle]
     /// One for each loop.
-    let rates: [ClientRates]
+    let rates: [RateLimiter]
     private let logger: Logger
 
     /// Throws if a file that the configuration names cannot be used.
@@ -38,7 +38,7 @@ struct NodeServices: Sendable {
         // A quarter is left for the program, for gaps between allocated blocks, and for evhttp.
         memory = MemoryBudget(bytesMax: (configuration.memoryMegabytes << 20) / 4 * 3)
         loops = LoopGroup.makeHandles(count: configuration.loops)
-        rates = loops.map { _ in ClientRates(settings: configuration.clients) }
+        rates = loops.map { _ in RateLimiter(settings: configuration.clients) }
     }
 
     /// Takes new rights and certificates from their files from now on.

@@ -5,7 +5,7 @@ internal import Synchronization
 
 /// Finds clients that ask too much, so that they wait and not the others. One for each loop; the
 /// loop writes, and the admin page `/clients` reads.
-final class ClientRates: Sendable {
+final class RateLimiter: Sendable {
     struct Client: Sendable {
         let source: SourceAddress
         /// Requests of the last minute, and those of them that came too fast.
@@ -109,7 +109,7 @@ final class ClientRates: Sendable {
     var lateTotal: UInt64 { table.withLock { $0.lateTotal } }
 
     /// The busiest clients of the last minute, or of the present one if it is the first.
-    static func busiest(_ all: [ClientRates], at now: Int64) -> [Client] {
+    static func busiest(_ all: [RateLimiter], at now: Int64) -> [Client] {
         var sums: [SourceAddress: Client] = [:]
         for rates in all {
             let clients = rates.table.withLock { table in
