@@ -58,6 +58,7 @@ swiftpm = DISCOVERY_TARGETS=$(2) SWIFT_DETERMINISTIC_HASHING=1 \
 IN_TRIAL = --scratch-path $(TRIAL)
 quick = $(call swiftpm,$(1),quick,$(TEST_FLAGS) $(IN_TRIAL))
 all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
+TEST_TARGETS := $(notdir $(wildcard Tests/*Tests Tests/Simulation/*Tests))
 # The test target of NAME, and its suite.
 ONLY = $(firstword $(subst ., ,$(NAME)))
 SUITE = $(word 2,$(subst /, ,$(subst ., ,$(NAME))))
@@ -222,13 +223,13 @@ test-fast test-only: export $(WIDTH) ?= 8
 test-fast: deps
 	@$(QUIETLY) Building "$(call quick,build) --build-tests" \
 	    "Unit tests" "$(call quick,test) --skip-build \
-	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^ClusterTests\.'"
+	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^SimulationTests\.'"
 
 # Build one test target, and run a suite or a test of it, such as NAME=CoreTests.PollTests.
 test-only: export FILTER = $(patsubst $(ONLY).%,%,$(NAME))
 test-only: deps
-	$(if $(filter Tests/$(ONLY),$(wildcard Tests/*Tests)),,$(error NAME must begin with a test \
-	    target, as in NAME=CoreTests.PollTests. There are $(notdir $(wildcard Tests/*Tests))))
+	$(if $(filter $(ONLY),$(TEST_TARGETS)),,$(error NAME must begin with a test target, \
+	    as in NAME=CoreTests.PollTests. There are $(TEST_TARGETS)))
 	@$(QUIETLY) Building "$(call only,build) --product discoveryPackageTests" \
 	    $(ONLY) "$(call only,test) --skip-build --filter \"\$$FILTER\""
 
@@ -302,7 +303,7 @@ tsan: deps
 	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
 	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
 	    $(QUIETLY) $(call all_tests,$(call tsan,test) --skip-build \
-	        --skip '^ClusterTests\.|a key of any depth|greedy polls for unknown apps' \
+	        --skip '^SimulationTests\.|a key of any depth|greedy polls for unknown apps' \
 	        --skip 'an audit file without room|with a backtrace of each thread'); \
 	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
 

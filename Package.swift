@@ -137,10 +137,9 @@ let quickTests: [Target] = [
     test("FilterTests", of: ["DiscoveryFilter"]),
     test("HTTPTests", of: ["DiscoveryHTTP"]),
     test("ServerTests", of: ["DiscoveryServer"], exclude: ["Fixtures"]),
-    test("CommandLineTests", of: ["DiscoveryCommandLine"]),
     test("CommandTests", of: ["Discovery"]),
     test("ClientTests", of: ["DiscoveryClient", "DiscoveryTesting"]),
-    test("ClusterTests", of: ["Simulator"]),
+    test("SimulationTests", in: "Tests/Simulation", of: ["Simulator"]),
     test("SmokeTests", of: ["Discovery", "ProcessSupport"]),
     test("DocumentationTests", of: ["Discovery"]),
     test("TidyTests", of: []),
@@ -253,10 +252,13 @@ func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = [
 }
 
 /// Fixtures are excluded, because tests read them from the checkout.
-func test(_ name: String, of tested: [Target.Dependency], exclude: [String] = []) -> Target {
+func test(
+    _ name: String, in folder: String = "Tests", of tested: [Target.Dependency],
+    exclude: [String] = []
+) -> Target {
     .testTarget(
-        name: name, dependencies: tested + ["TestSupport"], exclude: exclude, swiftSettings: .strict
-    )
+        name: name, dependencies: tested + ["TestSupport"], path: "\(folder)/\(name)",
+        exclude: exclude, swiftSettings: .strict)
 }
 
 extension [SwiftSetting] {

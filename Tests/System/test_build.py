@@ -116,7 +116,8 @@ class Manifest(unittest.TestCase):
         return {target["name"] for target in package["targets"] if target["type"] == kind}
 
     def test_all_has_every_test_folder(self):
-        folders = {folder.name for folder in ROOT.glob("Tests/*Tests")}
+        folders = {folder.name for parent in ["Tests", "Tests/Simulation"]
+                   for folder in (ROOT / parent).glob("*Tests")}
         self.assertEqual(self.names(self.load("all"), "test"), folders)
 
     def test_every_package_is_used_and_only_with_the_default_trait(self):
