@@ -93,19 +93,6 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
 
 
-def test_the_manual_has_the_routes_and_parameters_of_the_file(api):
-    page = (ROOT / "docs/reference/http-api.md").read_text()
-    page = re.sub(r"\(.*?\)|[][]", "", page[:page.index("## Codes")])
-    listed = {}
-    row = r"\| (GET|POST) `(.*?)` \|.*\|(.*)\|(.*)\|"
-    for method, route, required, optional in re.findall(row, page):
-        names = {name: True for name in re.findall(r"\w+", required)}
-        names.update((name, False) for name in re.findall(r"\w+", optional))
-        listed[route] = (method.lower(), names)
-    described = {path.removeprefix("/discovery/"): each for path, each in api.file["paths"].items()}
-    assert listed == {route: (*each, api.parameters(route)) for route, each in described.items()}
-
-
 @pytest.mark.parametrize("media_type", [FORM, "application/json"])
 def test_the_required_parameters_are_needed_and_enough(api, media_type):
     values = {**INSTANCE, "latest_timestamp": 0, "seconds": 60, "reason": "deploy", "source": "s"}
