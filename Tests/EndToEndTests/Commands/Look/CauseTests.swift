@@ -58,7 +58,7 @@ extension SideBySideTests {
         @Test func `every cause has the same words everywhere, in every protocol and source`()
             throws
         {
-            let manual = try ManualPage("docs/reference/health.md").rows(under: "States").map {
+            let manual = try ManualPage("docs/guides/health.md").rows(under: "States").map {
                 $0[0]
             }
             for each in scene.cases { try check(each.app, is: each.state, each.cause) }
