@@ -39,7 +39,7 @@ def test_traffic_follows_a_schedule_and_a_drain(programs, tmp_path):
     node = start_node(programs, tmp_path, settings)
     for host, zone in [("a", "sh001"), ("b", "sh002")]:
         register(node, "demo.hello", host, start_backend(host), "dev", zone)
-    page = (ROOT / "docs/reference/envoy.md").read_text()
+    page = (ROOT / "docs/guides/grpc.md").read_text()
     example = re.search(r"^## EDS over REST\n.*?```yaml\n(.*?)```", page, re.S | re.M)
     settings, port = yaml.safe_load(example[1].replace("7171", node.split(":")[1])), free_port()
     settings["static_resources"]["listeners"] = [listener(port)]
@@ -73,8 +73,8 @@ def test_ads_reaches_every_app_without_a_cluster_in_the_file(programs, tmp_path)
     for host, weight in [("a", "1"), ("b", "3")]:
         register(node, "demo.hello", host, start_backend(host), "dev", "sh002", {"weight": weight})
     register(node, "demo.hello", "spare", start_backend("spare"), "dev", "sh001")
-    page = (ROOT / "docs/reference/envoy.md").read_text()
-    example = re.search(r"^## ADS\n.*?```yaml\n(.*?)```", page, re.S | re.M)[1]
+    page = (ROOT / "docs/guides/grpc.md").read_text()
+    example = re.search(r"^## Envoy\n.*?```yaml\n(.*?)```", page, re.S | re.M)[1]
     port, admin = free_port(), free_port()
     settings = yaml.safe_load(
         example.replace("7171", node.split(":")[1]).replace("8080", str(port)))

@@ -42,8 +42,8 @@ def go_sdk(programs, folder, node, dns):
 
 
 def envoy(programs, folder, node, dns):
-    page, port = (ROOT / "docs/reference/envoy.md").read_text(), free_port()
-    example = re.search(r"^## ADS\n.*?```yaml\n(.*?)```", page, re.S | re.M)[1]
+    page, port = (ROOT / "docs/guides/grpc.md").read_text(), free_port()
+    example = re.search(r"^## Envoy\n.*?```yaml\n(.*?)```", page, re.S | re.M)[1]
     for old, new in [("7171", node.split(":")[1]), ("8080", str(port)), ("sh002", "sh001")]:
         example = example.replace(old, new)
     (folder / "envoy.json").write_text(json.dumps(yaml.safe_load(example)))
