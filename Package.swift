@@ -60,7 +60,9 @@ let program: [Target] = [
             "Registry/README.md", "State/README.md", "Traffic/README.md", "Watch/README.md",
         ]),
     module("GoNodes", uses: ["DiscoveryCore"]),
-    module("Wire", uses: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"]),
+    module(
+        "Wire", uses: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"],
+        exclude: ["NodeFormats/FORMAT.md"]),
     module("Filter"),
     module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
     module("Store", uses: ["CDiscoverySQLite", "DiscoveryCore", "DiscoveryWire"]),
