@@ -62,7 +62,7 @@ let program: [Target] = [
     module("GoNodes", uses: ["DiscoveryCore"]),
     module(
         "Wire", uses: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"],
-        exclude: ["NodeFormats/FORMAT.md"]),
+        exclude: ["NodeFormats/FORMAT.md", "NodeFormats/README.md"]),
     module("Filter"),
     module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
     module("Store", uses: ["CDiscoverySQLite", "DiscoveryCore", "DiscoveryWire"]),

@@ -1,8 +1,8 @@
 /// The field numbers of exchange version 2 and of store format 2.
 ///
 /// Released nodes and their files depend on these numbers: add fields, but never change one or use
-/// its number again. docs/reference/exchange.md has the types, and docs/internals/replication.md
-/// has the rules for adding.
+/// its number again. ../FORMAT.md has the types, and docs/internals/replication.md has the
+/// rules for adding.
 enum Schema {
     enum Request: UInt8, ProtobufField {
         case changes = 1
