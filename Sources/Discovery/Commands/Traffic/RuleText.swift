@@ -1,9 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// Like `1 app` or `3 apps`.
-func many(_ count: Int, _ word: String) -> String { "\(count) \(word)\(count == 1 ? "" : "s")" }
-
 /// A traffic rule in words.
 extension API.Rule {
     /// What the rule says, or for an evacuation what it does.

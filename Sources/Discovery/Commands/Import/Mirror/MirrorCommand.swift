@@ -1,113 +1,20 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
 
 struct MirrorCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mirror", abstract: "Keep a copy of the services of Consul or Eureka.",
         subcommands: [ConsulMirrorCommand.self, EurekaMirrorCommand.self])
 
-    fileprivate static let purpose = """
+    static let purpose = """
         The mirror never writes to its source. It runs until it is stopped, and the copies stay \
         registered after it has stopped. A copy is unlisted while its provider is registered at \
         the nodes itself.
         """
 
-    fileprivate static let exitCodes = """
+    static let exitCodes = """
         EXIT CODES
           0 done   1 --dry-run has found differences, or --prune has removed nothing
           2 refused by the registry   3 a node or the source cannot be read
           4 a file or setting is wrong   64 wrong usage
         """
-}
-
-/// `discovery mirror consul`.
-struct ConsulMirrorCommand: ClientCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "consul", abstract: "Keep a copy of Consul's services, with their health.",
-        discussion: """
-            Use this command to try Discovery with the services of one data centre, or to move \
-            them. \(MirrorCommand.purpose) The variables CONSUL_HTTP_TOKEN, \
-            CONSUL_HTTP_TOKEN_FILE, CONSUL_HTTP_AUTH, CONSUL_CACERT, CONSUL_CLIENT_CERT, \
-            CONSUL_CLIENT_KEY, CONSUL_TLS_SERVER_NAME, CONSUL_NAMESPACE and CONSUL_PARTITION work \
-            as for the consul command.
-
-            EXAMPLE
-              $ discovery mirror consul http://consul.internal:8500
-              $ discovery mirror consul http://consul.internal:8500 --dry-run
-
-            \(MirrorCommand.exitCodes)
-            """)
-
-    @Argument(
-        help: ArgumentHelp("Address of an agent, like http://10.0.0.1:8500.", valueName: "url"))
-    var url: String
-
-    @Option(help: ArgumentHelp("Data centre to copy. Default: the agent's own.", valueName: "name"))
-    var dc: String?
-
-    @Option(
-        help: ArgumentHelp(
-            "File with Consul's token. It is read for each request.", valueName: "file"))
-    var tokenFile: String?
-
-    @OptionGroup var access: SourceOptions
-
-    @OptionGroup var options: MirrorOptions
-
-    func validate() throws { try MirrorOptions.check(name: dc, of: "--dc") }
-
-    func carryOut() throws(CommandFailure) {
-        var server = try access.server("Consul", at: url, variables: "CONSUL_")
-        let file = tokenFile ?? Environment["CONSUL_HTTP_TOKEN_FILE"]
-        server.token = file.map { .file($0) } ?? Environment["CONSUL_HTTP_TOKEN"].map { .text($0) }
-        let mirror = try Mirror(options, reading: &server)
-        var datacenter = dc?.lowercased() ?? ""
-        // The copies of a Consul that is gone can still be removed by their name.
-        if dc == nil, !options.prune || options.name == nil {
-            datacenter = try mirror.readingSource { () throws(CommandFailure) in
-                try ConsulAPI.ownDatacenter(of: server)
-            }
-        }
-        let tenancy = [("ns", "CONSUL_NAMESPACE"), ("partition", "CONSUL_PARTITION")]
-            .compactMap { parameter, variable in Environment[variable].map { (parameter, $0) } }
-        try mirror.run(as: options.name ?? datacenter, inZone: datacenter) { rules in
-            let api = ConsulAPI(server: server, datacenter: datacenter, tenancy: tenancy)
-            return ConsulSource(api, rules, isFollowing: options.isFollowing)
-        }
-    }
-}
-
-/// `discovery mirror eureka`.
-struct EurekaMirrorCommand: ClientCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "eureka", abstract: "Keep a copy of Eureka's apps, with their status.",
-        discussion: """
-            Use this command to try Discovery with the apps of a Eureka cluster, or to move them. \
-            \(MirrorCommand.purpose)
-
-            EXAMPLE
-              $ discovery mirror eureka http://eureka.internal:8761/eureka
-              $ discovery mirror eureka https://admin@eureka.internal/eureka \\
-                  --password-file password
-
-            \(MirrorCommand.exitCodes)
-            """)
-
-    @Argument(
-        help: ArgumentHelp(
-            "One URL of defaultZone, like http://10.0.0.1:8761/eureka.", valueName: "url"))
-    var url: String
-
-    @OptionGroup var access: SourceOptions
-
-    @OptionGroup var options: MirrorOptions
-
-    func carryOut() throws(CommandFailure) {
-        var server = try access.server("Eureka", at: url, variables: nil)
-        server.asksForGzip = true
-        let mirror = try Mirror(options, reading: &server)
-        try mirror.run(as: options.name ?? "eureka", inZone: nil) {
-            EurekaSource(server, $0, zones: mirror.zones)
-        }
-    }
 }

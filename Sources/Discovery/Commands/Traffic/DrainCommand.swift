@@ -2,38 +2,6 @@ internal import DiscoveryCommandLine
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
-import Glibc
-
-/// Names the instance of a drain: `demo.hello host-3`.
-struct DrainOptions: ParsableArguments {
-    @OptionGroup var app: AppOptions
-
-    @OptionGroup var host: HostOptions
-
-    @OptionGroup var env: EnvOptions
-
-    @Option(
-        help: ArgumentHelp(
-            """
-            Zone of the instance. Needed only if the hostname is in several zones, or not \
-            registered yet.
-            """, valueName: "name"))
-    var zone: String?
-
-    func validate() throws {
-        if host.hostname == nil { throw ValidationError("Give the name of the instance, too.") }
-    }
-
-    var hostname: String { host.hostname ?? "" }
-
-    func fields(at registry: RegistryConnection) throws(CommandFailure) -> (
-        fields: Fields, names: InstanceNames
-    ) {
-        let app = try env.app(app.appID, at: registry)
-        let names = try InstanceNames(hostname, of: app, zone: zone, at: registry)
-        return (app.fields + [("hostname", try names.hostname), ("zone", zone ?? "")], names)
-    }
-}
 
 /// `discovery drain APPID HOSTNAME`: keeps an instance out of traffic for a while.
 struct DrainCommand: ClientCommand {
@@ -107,41 +75,5 @@ struct DrainCommand: ClientCommand {
         try CommandOutput.show(
             emptied == DrainReport.Emptied.app.rawValue
                 ? advice.linesOnEmptyList : advice.lines(emptying: [report.key.zone]))
-    }
-}
-
-/// `discovery undrain APPID HOSTNAME`: ends a drain early.
-struct UndrainCommand: ClientCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "undrain",
-        abstract: "Let a drained instance take traffic again.",
-        discussion: """
-            Use this command when the work is done before the drain expires.
-
-            EXAMPLE
-              $ discovery undrain demo.hello host-3
-
-            \(CommandFailure.exitCodes)
-            """)
-
-    @OptionGroup var instance: DrainOptions
-
-    @OptionGroup var nodes: NodeOptions
-
-    @OptionGroup var format: OutputOptions
-
-    @OptionGroup var removal: RemovalOptions
-
-    func carryOut() throws(CommandFailure) { try removal.run(format, undrain) }
-
-    private func undrain() throws(CommandFailure) {
-        let registry = try nodes.connect()
-        let answer = try registry.ask(.undrain, try instance.fields(at: registry).fields)
-            .checked("\(instance.hostname) is not drained; see discovery rules")
-        if format.json { return try format.show(answer.rawData) }
-        let report = try answer.data(API.DrainReport.self)
-        try CommandOutput.show(
-            ["\(instance.hostname) is no longer drained"]
-                + report.delivery.lines(isStored: report.isStored))
     }
 }

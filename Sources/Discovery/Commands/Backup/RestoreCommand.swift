@@ -1,0 +1,48 @@
+internal import DiscoveryCommandLine
+internal import DiscoveryCore
+internal import DiscoveryShared
+internal import DiscoveryStore
+internal import DiscoveryWire
+
+/// `discovery restore FILE --store FOLDER`: makes a backup the store of a stopped node.
+struct RestoreCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore",
+        abstract: "Make a backup the store of a stopped node.",
+        discussion: """
+            Stop the node, run this command, and start the node again. The node passes the records \
+            on to its peers. Where a peer has a newer record, the newer record wins. The former \
+            store stays in the folder under another name.
+
+            The file is a backup, or the registry.db of a stopped node, of this release or an \
+            earlier release. If the file is older than ten minutes, the node restores everything \
+            but the instances with a lease: their providers register again by themselves.
+
+            EXAMPLE
+              $ discovery restore registry-backup.db --store /var/lib/discovery
+
+            EXIT CODES
+              0 done   4 a file is wrong, or the node runs   64 wrong usage
+            """)
+
+    @Argument(help: ArgumentHelp("File that discovery backup has written.", valueName: "file"))
+    var file: String
+
+    @Option(help: ArgumentHelp("The node's store.folder.", valueName: "folder"))
+    var store: String
+
+    @OptionGroup var format: OutputOptions
+
+    func carryOut() throws(CommandFailure) {
+        let outcome: Backup.Outcome
+        let isNew = !Backup.exists(store)
+        do { outcome = try Backup.restore(file, into: store) } catch { throw .broken("\(error)") }
+        var notes = isNew ? ["\(store) is new: the user of the node has to own it"] : []
+        if let time = outcome.stored?.time, Clocks.now.wall - time > Transaction.awayMax {
+            notes.append(
+                "the backup is older than ten minutes, so the node will leave out its instances, "
+                    + "except permanent ones")
+        }
+        try outcome.show("restored", in: store, notes: notes, format)
+    }
+}

@@ -1,0 +1,62 @@
+internal import DiscoveryCommandLine
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+internal import Dispatch
+
+/// How to reach the API server. A pod needs none of these.
+struct KubernetesOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Address of the API server. Default: the API server of the importer's own cluster.",
+            valueName: "url"))
+    var api: String?
+
+    @Option(
+        name: .customLong("api-ca"),
+        help: ArgumentHelp("PEM file with the API server's CA.", valueName: "file"))
+    var authority: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "File with a token for the API server. It is read for each request.", valueName: "file")
+    )
+    var apiTokenFile: String?
+
+    private static let account = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+    func connect(namespace: String?, on loop: LoopHandle) throws(CommandFailure) -> KubernetesAPI {
+        let server = try server()
+        // The pod's own token goes to no other server.
+        let own = api == nil ? Self.account : nil
+        var authorities: TrustedAuthorities?
+        do {
+            if server.isSecure {
+                authorities = try TrustedAuthorities(file: authority ?? own.map { "\($0)/ca.crt" })
+            }
+        } catch {
+            throw .broken("--api-ca: \(error)")
+        }
+        let connected = KubernetesAPI(
+            address: CallAddress(server, authorities), root: server.path, namespace: namespace,
+            tokenFile: apiTokenFile ?? own.map { "\($0)/token" }, loop: loop)
+        _ = try connected.token()
+        return connected
+    }
+
+    private func server() throws(CommandFailure) -> Endpoint {
+        if let api {
+            // Without a scheme the token would travel in the clear by accident.
+            guard api.contains("://"), let server = Endpoint(url: api), !server.isWildcard else {
+                throw .broken("--api must be an address like https://10.0.0.1:6443")
+            }
+            return server
+        }
+        guard let host = Environment["KUBERNETES_SERVICE_HOST"],
+            let port = Environment["KUBERNETES_SERVICE_PORT"].flatMap({ UInt16($0) })
+        else { throw .broken("not running in a pod: give --api, --api-ca and --api-token-file") }
+        var server = Endpoint(host: host, port: port)
+        server.isSecure = true
+        return server
+    }
+}

@@ -1,0 +1,99 @@
+internal import DiscoveryCommandLine
+internal import DiscoveryCore
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// `discovery register`: registers an instance once, for scripts.
+struct RegisterCommand: ClientCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "register",
+        abstract: "Register an instance once, without renewing it.",
+        discussion: """
+            Use this command in scripts, or to try the registry. The registry evicts the instance \
+            when its lease ends, by default after 90 s, unless it is registered again. With \
+            --permanent the instance stays until it is deregistered, which suits a database. To \
+            keep a program registered for as long as it runs, start the program with discovery \
+            run. If a check calls another machine, the nodes' checks.allow must list that \
+            machine's address.
+
+            EXAMPLE
+              $ discovery register demo.hello --addr http://10.0.0.1:8080
+              $ discovery register demo.hello host-1 --env prod --zone sh001 \\
+                  --addr http://10.0.0.1:8080 --meta weight=20
+              $ discovery register demo.db db-1 --addr tcp://10.0.0.9:5432 --permanent --check tcp
+
+            \(CommandFailure.exitCodes)
+            """,
+        hints: ["--weight": "--meta weight=N"])
+
+    @OptionGroup var instance: InstanceOptions
+
+    @Option(
+        help: ArgumentHelp(
+            "Address with its scheme. Repeat the flag for each address.",
+            valueName: "http://host:port"))
+    var addr: [String]
+
+    @Option(help: "Status of the instance: up takes traffic, waiting does not.")
+    var status = StatusArgument.up
+
+    @Option(
+        name: .customLong("app-version"),
+        help: ArgumentHelp("Version of the program. Default: none.", valueName: "text"))
+    var version = ""
+
+    @Option(
+        help: ArgumentHelp(
+            "Metadata, like weight=20. Repeat the flag for each key. Default: none.",
+            valueName: "key=value"))
+    var meta: [Pair] = []
+
+    @OptionGroup var declarations: DeclarationOptions
+
+    @Flag(help: "Keep the instance without renewals, until it is deregistered.")
+    var permanent = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --permanent and --check: deregister the instance when its checks have failed "
+                + "for this long, from 5s to 720h. If the checks time out for this long, the "
+                + "instance is unlisted. It is deregistered only once the time-outs have also "
+                + "lasted for registry.protection_ceiling_seconds.",
+            valueName: "time"))
+    var removeAfter: String?
+
+    @OptionGroup var nodes: NodeOptions
+
+    @OptionGroup var format: OutputOptions
+
+    func validate() throws {
+        try Pair.check(meta)
+        try instance.checkNewName()
+        if permanent, declarations.lease != nil {
+            throw ValidationError("Give either --permanent or --lease.")
+        }
+        if removeAfter != nil, !permanent || declarations.check.isEmpty {
+            throw ValidationError("--remove-after needs --permanent and --check.")
+        }
+    }
+
+    func carryOut() throws(CommandFailure) {
+        var given = meta
+        if permanent {
+            given.append(Pair(key: Declarations.leaseKey, value: Declarations.permanent))
+        }
+        if let removeAfter {
+            given.append(
+                Pair(key: Declarations.removeAfterKey, value: TimeArgument.forNodes(removeAfter)))
+        }
+        let meta = try declarations.declare(given, addresses: addr).metadata
+        if addr.contains(where: { !$0.contains("://") }) {
+            DeprecatedUsage.warn(Aliases.addressWithoutScheme)
+        }
+        let registry = try nodes.connect()
+        let key = try instance.key(at: registry)
+        let own = [("status", status.value), ("version", version), ("metadata", Pair.json(meta))]
+        let answer = try registry.ask(.register, key.fields + own + addr.map { ("addrs", $0) })
+        try format.confirm(try answer.checked(), "registered \(key.title)")
+    }
+}
