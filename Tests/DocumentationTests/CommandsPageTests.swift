@@ -70,7 +70,7 @@ import Testing
 
     @Test func `the exit codes are those of the commands`() {
         let failures: [(CommandFailure, String)] = [
-            (.nothing(""), "if there is no such app"), (.unreachable(""), "if no node responds"),
+            (.negative(""), "if there is no such app"), (.inconclusive(""), "if no node responds"),
             (.refused(code: 0, message: ""), "if the registry refuses"),
             (.broken(""), "for a wrong file"),
         ]

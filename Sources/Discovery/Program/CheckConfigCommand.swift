@@ -32,7 +32,7 @@ struct CheckConfigCommand: ClientCommand {
             let problems = error.description.split(separator: "\n").map(String.init)
             let tree = JSONTree.record(["ok": .boolean(false), "problems": .texts(problems)])
             if json { try CommandOutput.write(line: tree.json) }
-            throw .nothing(error.description)
+            throw .negative(error.description)
         }
         let tree = JSONTree.record(["ok": .boolean(true), "settings": .texts(lines)])
         for line in json ? [tree.json] : lines + ["ok"] { try CommandOutput.write(line: line) }

@@ -71,7 +71,7 @@ struct BackupCommand: ClientCommand {
             try CommandOutput.write(line: "\(file): \(stored.summary)")
         }
         // The cause has been printed with the choice of the node.
-        if stored.missing > 0 { throw .unreachable("") }
+        if stored.missing > 0 { throw .inconclusive("") }
     }
 
     private func snapshot(from caller: RegistryConnection) throws(CommandFailure)
@@ -95,9 +95,9 @@ struct BackupCommand: ClientCommand {
                 failures.append("\(error)")
             }
         }
-        let problem = CommandFailure.unreachable(failures.joined(separator: "\n"))
+        let problem = CommandFailure.inconclusive(failures.joined(separator: "\n"))
         guard let partial else { throw problem }
-        if Backup.exists(file) { throw .unreachable("\(problem)\n\(file) stays as it is") }
+        if Backup.exists(file) { throw .inconclusive("\(problem)\n\(file) stays as it is") }
         problem.tell()
         return partial
     }

@@ -44,7 +44,7 @@ struct AppsCommand: ClientCommand {
         }
         let sorted = apps.sorted { $0.key.lexicographicallyPrecedes($1.key) }
         if format.json { try format.show(.list(sorted.map { Self.json($0.key, $0.value) })) }
-        if sorted.isEmpty { throw .nothing("no app is registered") }
+        if sorted.isEmpty { throw .negative("no app is registered") }
         if format.json { return }
         let doubtful = try listedButNotServing(at: registry)
         var table = TextTable("APP", "ENV", "SERVING", "OTHER", "ZONES")

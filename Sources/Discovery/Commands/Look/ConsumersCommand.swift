@@ -59,7 +59,7 @@ struct ConsumersCommand: ClientCommand {
             try CommandOutput.show((list.rows.isEmpty ? [none] : list.table.lines) + list.caveats)
         }
         try Coverage(isTruncated: list.isTruncated).require("consumers")
-        if !list.unheard.isEmpty { throw .unreachable("") }
+        if !list.unheard.isEmpty { throw .inconclusive("") }
     }
 }
 

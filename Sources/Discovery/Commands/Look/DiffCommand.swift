@@ -57,7 +57,7 @@ struct DiffCommand: ClientCommand {
             let pair = JSONTree.record(["first": left[key].tree, "second": right[key].tree])
             try CommandOutput.write(line: json ? pair.sorted.json : Message.shown(line))
         }
-        if isDifferent { throw .nothing("") }
+        if isDifferent { throw .negative("") }
     }
 
     /// Nil if the instances are the same.

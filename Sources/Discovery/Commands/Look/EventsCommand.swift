@@ -94,11 +94,11 @@ struct EventsCommand: ClientCommand {
         try printer.show(pages)
         if follow { try follow(last.cursor, filter, registry, &printer) }
         if last.hasMore {
-            throw .unreachable("further events are left out: give a shorter --since")
+            throw .inconclusive("further events are left out: give a shorter --since")
         }
         if case let unheard = Set(pages.flatMap(\.unheard)), !unheard.isEmpty {
             // A bilibili node has no events.
-            if !unheard.isSubset(of: registry.bilibiliNodes()) { throw .unreachable("") }
+            if !unheard.isSubset(of: registry.bilibiliNodes()) { throw .inconclusive("") }
         }
         if pages.allSatisfy(\.events.isEmpty), !format.json {
             let time = DurationText.text(milliseconds: length ?? 0)

@@ -118,7 +118,7 @@ struct FetchCommand: ClientCommand {
             ]
             guard try show(try registry.ask(.search, fields + filter)).isEmpty else { return }
             for app in appIDs { API.AppName(env: env, appid: app).warnOfCase(at: registry) }
-            throw .nothing("no such instance is in env \(env)")
+            throw .negative("no such instance is in env \(env)")
         }
         let plain = fields + [("status", status?.mask ?? "1")]
         let answer = try registry.ask(.fetchs, plain + [("format", "liveness")])
@@ -130,7 +130,7 @@ struct FetchCommand: ClientCommand {
             throw try StateCounts.explainMissing(missing, env: env, zone: zone, at: registry)
         }
         let kind = status?.name == "waiting" ? " that take no traffic" : ""
-        throw .nothing("no instances of \(missing.joined(separator: ", ")) in env \(env)\(kind)")
+        throw .negative("no instances of \(missing.joined(separator: ", ")) in env \(env)\(kind)")
     }
 
     /// Returns the apps that have instances. `shaped`: the response that JSON follows.

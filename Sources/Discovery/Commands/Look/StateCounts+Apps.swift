@@ -31,6 +31,6 @@ extension StateCounts {
         }
         let rest =
             absent.isEmpty ? [] : ["no instances of \(absent.joined(separator: ", ")) \(place)"]
-        return .nothing((rest + lines).joined(separator: "\n"))
+        return .negative((rest + lines).joined(separator: "\n"))
     }
 }

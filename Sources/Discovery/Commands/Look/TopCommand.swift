@@ -63,7 +63,7 @@ struct TopCommand: ClientCommand {
             try CommandOutput.write(line: isLive ? TopCommand.clear + text : text)
             if once {
                 if now.allSatisfy({ $0.samples != nil }) { return }
-                throw .unreachable(now.map(\.failure).joined(separator: "\n"))
+                throw .inconclusive(now.map(\.failure).joined(separator: "\n"))
             }
             before = now
         }

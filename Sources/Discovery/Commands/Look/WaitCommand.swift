@@ -105,7 +105,7 @@ struct WaitCommand: ClientCommand {
             if !format.json { try CommandOutput.show([summary]) }
             return
         }
-        throw .nothing((["time-out; \(summary)"] + count.explanation).joined(separator: "\n"))
+        throw .negative((["time-out; \(summary)"] + count.explanation).joined(separator: "\n"))
     }
 }
 
@@ -113,9 +113,9 @@ extension CommandFailure {
     /// Whether the same request may succeed later.
     fileprivate var mayPass: Bool {
         switch self {
-        case .unreachable: true
+        case .inconclusive: true
         case .refused: !endsFollower(hasWorked: false)
-        case .nothing, .broken, .ended: false
+        case .negative, .broken, .ended: false
         }
     }
 }

@@ -75,12 +75,12 @@ struct WhyCommand: ClientCommand {
             }
             guard data.unheard.isEmpty else {
                 let nodes = data.unheard.joined(separator: ", ")
-                throw .unreachable("no answer from these nodes, which may know more: \(nodes)")
+                throw .inconclusive("no answer from these nodes, which may know more: \(nodes)")
             }
             if story.sentence != nil { return }
             if hostname == nil { app.suggestOthers(at: registry) }
             let name = hostname.map { "\($0) of \(app.appid)" } ?? "an app \(app.appid)"
-            throw .nothing(
+            throw .negative(
                 "no node remembers \(name) in env \(app.env): it has never registered, or "
                     + "that was long ago\(names?.hint ?? "")")
         }

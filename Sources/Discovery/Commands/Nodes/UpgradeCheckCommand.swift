@@ -53,7 +53,7 @@ struct UpgradeCheckCommand: ClientCommand {
         }
         if !obstacles.isEmpty {
             let lines = ["wait:"] + obstacles.map { $0.line(among: status.registeredCount) }
-            throw .nothing(format.json ? "" : lines.joined(separator: "\n"))
+            throw .negative(format.json ? "" : lines.joined(separator: "\n"))
         }
         if format.json { return }
         try CommandOutput.write(

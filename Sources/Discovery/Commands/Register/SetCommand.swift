@@ -47,7 +47,7 @@ struct SetCommand: ClientCommand {
         if !meta.isEmpty { fields.append(("metadata", Pair.json(meta))) }
         let answer = try registry.ask(.set, fields)
         // Nodes refuse a `set` as a whole if they do not know one of its instances.
-        if answer.code == -400, isAbsent { throw .nothing(missing) }
+        if answer.code == -400, isAbsent { throw .negative(missing) }
         try format.confirm(try answer.checked(missing), "updated \(key.title)")
         if meta.contains(where: { $0.key == "weight" }) {
             MissingWeights.warn(about: API.AppName(env: key.env, appid: key.appid), at: registry)

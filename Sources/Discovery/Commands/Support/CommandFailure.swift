@@ -4,12 +4,13 @@ internal import DiscoveryWire
 
 /// Why a command failed. Scripts tell the reasons apart by the exit code.
 package enum CommandFailure: Error, Equatable, CustomStringConvertible {
-    /// There is no such app or instance, or two nodes differ.
-    case nothing(String)
+    /// The command has a result, and it is "no": there is no such app or instance, two nodes
+    /// differ, a cluster has problems, or a wait has timed out.
+    case negative(String)
     /// The registry refused the request.
     case refused(code: Int, message: String)
-    /// The command could not tell: no node responds, or one that it needs does not.
-    case unreachable(String)
+    /// The command could not tell: a node that it needs does not respond, or a list is incomplete.
+    case inconclusive(String)
     /// A problem on this side: a file, a setting, or the command itself.
     case broken(String)
     /// The command ends with this exit code and no message: that of the program it ran, or of a
@@ -18,9 +19,9 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
 
     var exitCode: ExitCode {
         switch self {
-        case .nothing: ExitCode(1)
+        case .negative: ExitCode(1)
         case .refused: ExitCode(2)
-        case .unreachable: ExitCode(3)
+        case .inconclusive: ExitCode(3)
         case .broken: ExitCode(4)
         case .ended(let code): ExitCode(code)
         }
@@ -28,7 +29,7 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .nothing(let what), .unreachable(let what), .broken(let what): what
+        case .negative(let what), .inconclusive(let what), .broken(let what): what
         case .ended: ""
         case .refused(let code, let message): "the registry answered \(code): \(message)"
         }

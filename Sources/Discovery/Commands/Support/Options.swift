@@ -285,7 +285,7 @@ struct RemovalOptions: ParsableArguments {
         do throws(CommandFailure) {
             try remove()
         } catch {
-            guard case .nothing = error, ifExists else { throw error }
+            guard case .negative = error, ifExists else { throw error }
             if format.json { return try format.show(.record(["existed": .boolean(false)])) }
             error.tell()
         }

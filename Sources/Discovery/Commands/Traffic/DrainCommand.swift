@@ -60,7 +60,7 @@ struct DrainCommand: ClientCommand {
         let own = [("seconds", end.ahead.seconds), ("reason", reason), ("force", "\(force)")]
         let answer = try registry.ask(.drain, named + own)
         if answer.code == -400, instance.zone == nil, names.isAbsent {
-            throw .nothing(answer.message + names.hint)
+            throw .negative(answer.message + names.hint)
         }
         let report = try answer.data(API.DrainReport.self)
         if format.json { return try format.show(answer.rawData) }

@@ -27,7 +27,7 @@ struct DrainsCommand: ClientCommand {
         let drains = try nodes.connect().ask(.drains).data([API.Drain].self)
             .filter { env == nil || $0.key.env == env }
         if format.json { try format.show(drains.tree.sorted) }
-        if drains.isEmpty { throw .nothing("no instance is drained") }
+        if drains.isEmpty { throw .negative("no instance is drained") }
         if format.json { return }
         var table = TextTable("APP", "ENV", "ZONE", "HOSTNAME", "LEFT", "BY", "REASON")
         let now = Int64(time(nil))

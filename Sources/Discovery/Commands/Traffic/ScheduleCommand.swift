@@ -164,7 +164,7 @@ struct ScheduleCommand: ParsableCommand {
         @OptionGroup var options: RuleListOptions
 
         func carryOut() throws(CommandFailure) {
-            if try options.show(nil) == 0 { throw .nothing("no traffic rule is in force") }
+            if try options.show(nil) == 0 { throw .negative("no traffic rule is in force") }
         }
     }
 }

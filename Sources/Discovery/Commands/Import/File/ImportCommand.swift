@@ -56,7 +56,7 @@ struct ImportCommand: ClientCommand {
         do throws(CommandFailure) {
             try ImportLine.compare(&lines, at: registry)
         } catch .refused(-403, let message) where dryRun {
-            throw .unreachable("could not tell: \(message)")
+            throw .inconclusive("could not tell: \(message)")
         }
         let due = lines.filter { $0.isNew || (update && $0.differs) }
         for line in due {

@@ -161,6 +161,6 @@ struct KubernetesAPI {
     }
 
     private static func failure(_ cause: String) -> CommandFailure {
-        .unreachable("the API server: \(cause)")
+        .inconclusive("the API server: \(cause)")
     }
 }

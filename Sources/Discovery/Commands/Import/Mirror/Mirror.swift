@@ -36,7 +36,7 @@ struct Mirror {
                 return try attempt()
             } catch {
                 switch error {
-                case .unreachable, .refused(...(-500), _): if !options.isFollowing { throw error }
+                case .inconclusive, .refused(...(-500), _): if !options.isFollowing { throw error }
                 default: throw error
                 }
                 log.noteFailure(error)
@@ -108,7 +108,7 @@ struct Mirror {
             throw .broken("a mirror needs nodes of release 1.5 or later")
         }
         let zones = try zones()
-        if zones.isEmpty { throw .unreachable("the node lists no nodes yet") }
+        if zones.isEmpty { throw .inconclusive("the node lists no nodes yet") }
         let held = try zonesOfCopies(in: target)
         let named = zones.union(held).sorted().first { $0.lowercased() == sourceZone }
         let only = [held, zones].first { $0.count == 1 }?.first
@@ -130,7 +130,7 @@ struct Mirror {
             return Set(held?.keys.map(\.zone) ?? [])
         } catch {
             // A mirror may start before the nodes have its token.
-            throw options.isFollowing ? .unreachable(error.description) : error
+            throw options.isFollowing ? .inconclusive(error.description) : error
         }
     }
 
@@ -145,7 +145,7 @@ struct Mirror {
         -> (held: [ImportKey: WantedInstance], coverage: Coverage)
     {
         guard let (held, coverage) = try target.readWithCoverage() else {
-            throw .unreachable("the node has just started; try again in a minute")
+            throw .inconclusive("the node has just started; try again in a minute")
         }
         let seesAll = rules.namesEachService && rules.unmatched(among: held.keys.map(\.app)).isEmpty
         return (held, seesAll ? .whole : coverage)
@@ -161,7 +161,7 @@ struct Mirror {
             try coverage.require("instances of \(target.source)")
         }
         if let unmatched {
-            throw .nothing("--service \(unmatched) matches no copy, so nothing is deregistered")
+            throw .negative("--service \(unmatched) matches no copy, so nothing is deregistered")
         }
         var serving: [String] = []
         for app in options.force ? [] : apps.filter(rules.selects).sorted() {
@@ -176,7 +176,7 @@ struct Mirror {
             }
         }
         try CommandOutput.show(serving)
-        throw .nothing(
+        throw .negative(
             "these copies take traffic, so nothing is deregistered: move their providers, or give "
                 + "--force")
     }
@@ -208,13 +208,13 @@ struct Mirror {
         }
         let problemCount =
             problems.count + (try reportUncompared(after: source.isEmpty ? nil : comparison))
-        if source.isEmpty { throw .unreachable("nothing could be compared") }
+        if source.isEmpty { throw .inconclusive("nothing could be compared") }
         if source.unreadableCount > 0 {
             let services = many(source.unreadableCount, "service")
-            throw .unreachable("at least \(services) could not be compared")
+            throw .inconclusive("at least \(services) could not be compared")
         }
         guard lines.isEmpty, problemCount == 0 else {
-            throw .nothing(
+            throw .negative(
                 "\(many(lines.count, "difference")) and \(many(problemCount, "problem"))")
         }
         try CommandOutput.write(

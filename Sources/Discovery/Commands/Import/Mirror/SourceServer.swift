@@ -92,7 +92,7 @@ struct SourceServer: Sendable {
     }
 
     func failure(_ cause: String) -> CommandFailure {
-        .unreachable("\(kind) at \(endpoint): \(cause)")
+        .inconclusive("\(kind) at \(endpoint): \(cause)")
     }
 
     func failure(of response: Response) -> CommandFailure {

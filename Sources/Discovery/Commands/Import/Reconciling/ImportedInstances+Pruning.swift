@@ -42,7 +42,7 @@ extension ImportedInstances {
         try coverage.require("instances of \(all[0].source)")
         if found.isEmpty {
             let envs = all.map(\.env).joined(separator: " or ")
-            throw .nothing("env \(envs) has no instance of \(all[0].source)")
+            throw .negative("env \(envs) has no instance of \(all[0].source)")
         }
     }
 }

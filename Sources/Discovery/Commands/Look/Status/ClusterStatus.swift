@@ -24,7 +24,7 @@ struct ClusterStatus {
     init(at registry: RegistryConnection, count: Int?) throws(CommandFailure) {
         nodes = try ClusterNode.allInAnyEnv(at: registry)
         registeredCount = nodes.count
-        if nodes.isEmpty { throw .nothing("no nodes are known") }
+        if nodes.isEmpty { throw .negative("no nodes are known") }
         for (index, reply) in Self.ask(nodes, at: registry).enumerated() { take(reply, of: index) }
         if let count, registeredCount < count {
             let cause = "\(registeredCount) of \(count) nodes are registered"
@@ -77,7 +77,7 @@ struct ClusterStatus {
     }
 
     private static func ask(_ nodes: [ClusterNode], at registry: RegistryConnection) -> [Reply] {
-        let replies = Mutex([Reply](repeating: .failure(.unreachable("")), count: nodes.count))
+        let replies = Mutex([Reply](repeating: .failure(.inconclusive("")), count: nodes.count))
         let waiting = Mutex(Array(nodes.indices))
         let group = DispatchGroup()
         for _ in nodes.prefix(nodesAtOnce) {
@@ -100,7 +100,8 @@ struct ClusterStatus {
         throws(CommandFailure) -> (status: API.Status, registeredCount: Int?)
     {
         guard let address = node.address else {
-            throw .unreachable("it has no address with the scheme of --server, so it was not asked")
+            throw .inconclusive(
+                "it has no address with the scheme of --server, so it was not asked")
         }
         let registry = try any.at(address)
         let count = try ClusterNode.all(at: registry, seconds: seconds)?.count

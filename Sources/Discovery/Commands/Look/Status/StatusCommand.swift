@@ -38,7 +38,7 @@ struct StatusCommand: ClientCommand {
         } else {
             try show(status)
         }
-        if !status.problems.isEmpty { throw .nothing("") }
+        if !status.problems.isEmpty { throw .negative("") }
     }
 
     private func show(_ status: ClusterStatus) throws(CommandFailure) {

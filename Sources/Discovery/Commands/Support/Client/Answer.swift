@@ -13,7 +13,7 @@ struct Answer {
     init(_ outcome: CallOutcome, to route: Route, of node: Endpoint) throws(CommandFailure) {
         let body: [UInt8]
         switch outcome {
-        case .failure(let failure): throw .unreachable(failure.explanation(at: node))
+        case .failure(let failure): throw .inconclusive(failure.explanation(at: node))
         case .success(let reply) where reply.status == 200: body = reply.body
         // The request has reached no registry, or one that lacks the route.
         case .success(let reply) where (400..<500).contains(reply.status):
@@ -27,28 +27,28 @@ struct Answer {
             // `discovery forward` gives the cause in the body.
             let text = String(decoding: reply.body.prefix(200), as: UTF8.self)
             let cause = reply.status == 503 && !text.isEmpty ? ": \(text)" : ""
-            throw .unreachable("answered with HTTP status \(reply.status)\(cause)")
+            throw .inconclusive("answered with HTTP status \(reply.status)\(cause)")
         }
         do throws(Rejection) {
             tree = try JSONTree.read(body.span, "the answer")
         } catch {
-            throw .unreachable(error.message)
+            throw .inconclusive(error.message)
         }
         guard let code = tree["code"].integerIfAny else {
-            throw .unreachable("the answer is not from a registry; check the address")
+            throw .inconclusive("the answer is not from a registry; check the address")
         }
         (self.node, self.code, message) = (node, Int(code), tree["message"].text)
     }
 
     var rawData: JSONTree { tree["data"] }
 
-    /// Throws unless the code is 0. `nothing`: the message for -404.
+    /// Throws unless the code is 0. `notFound`: the message for -404.
     @discardableResult
-    func checked(_ nothing: String = "") throws(CommandFailure) -> Answer {
+    func checked(_ notFound: String = "") throws(CommandFailure) -> Answer {
         if code == 0 { return self }
         // Messages name the parameter of the API.
         let message = message.replacing("force=true", with: "--force")
-        throw code == -404 ? .nothing(nothing) : .refused(code: code, message: message)
+        throw code == -404 ? .negative(notFound) : .refused(code: code, message: message)
     }
 
     func data<Body: JSONCodable>(_ type: Body.Type = Body.self) throws(CommandFailure) -> Body {
@@ -60,7 +60,7 @@ struct Answer {
         do throws(Rejection) {
             return try Body(json: part)
         } catch {
-            throw .unreachable("\(node): the response cannot be read: \(error.message)")
+            throw .inconclusive("\(node): the response cannot be read: \(error.message)")
         }
     }
 }

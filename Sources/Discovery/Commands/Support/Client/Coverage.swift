@@ -21,7 +21,7 @@ enum Coverage: Comparable {
                 "warning: a node before release 1.6 does not say whether an ACL has cut the "
                     + "list of \(items)")
         case .cut:
-            throw .unreachable("could not tell: an ACL or a limit has cut the list of \(items)")
+            throw .inconclusive("could not tell: an ACL or a limit has cut the list of \(items)")
         }
     }
 }

@@ -33,7 +33,7 @@ struct Deadline {
         -> Int
     {
         let left = millisecondsLeft
-        if left == 0 { throw .unreachable("not asked, because the command's time is over") }
+        if left == 0 { throw .inconclusive("not asked, because the command's time is over") }
         return min(seconds * 1_000, left, 1 + hold + left / min(3, nodeCount))
     }
 }

@@ -95,7 +95,7 @@ final class RegistryConnection: Sendable {
         }
         if let refusal { return refusal }
         if let first = refusedByHTTP.first, refusedByHTTP.count == asked.count { throw first }
-        throw .unreachable(failures.joined(separator: "\n"))
+        throw .inconclusive(failures.joined(separator: "\n"))
     }
 
     /// Nil if the node that responds lacks the route.
@@ -161,17 +161,17 @@ final class RegistryConnection: Sendable {
         let time = try deadline.share(of: seconds)
         switch transport.call(method, path, at: address, milliseconds: time, bytesMax: bytesMax) {
         case .failure(let failure):
-            throw .unreachable("\(address): \(failure.explanation(at: address))")
+            throw .inconclusive("\(address): \(failure.explanation(at: address))")
         case .success(let reply) where reply.status == 200: return reply.body
         case .success(let reply) where reply.status == 503:
-            throw .unreachable(
+            throw .inconclusive(
                 "\(address): \(String(decoding: reply.body.prefix(200), as: UTF8.self))")
         case .success(let reply) where reply.status == 401:
             throw .refused(code: 401, message: "\(address) needs an operator's DISCOVERY_TOKEN")
         case .success(let reply) where reply.status == 422:
             throw .broken(String(decoding: reply.body, as: UTF8.self))
         case .success(let reply):
-            throw .unreachable(
+            throw .inconclusive(
                 "\(address): answered with HTTP status \(reply.status); "
                     + "give the admin port of a node that serves \(path)")
         }
