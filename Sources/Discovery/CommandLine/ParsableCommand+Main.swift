@@ -10,7 +10,7 @@ package struct Ending {
 
 extension ParsableCommand {
     /// A command that only has subcommands shows its help.
-    package func run() throws { throw Request.help(showsHidden: false) }
+    package func run() throws { throw TextRequest.help(showsHidden: false) }
 
     /// Runs the command that the program's arguments name.
     package static func main() {
@@ -48,7 +48,7 @@ extension ParsableCommand {
         switch error {
         case let code as ExitCode:
             return Ending(code: code)
-        case let request as Request:
+        case let request as TextRequest:
             return Ending(code: .success, output: request.text(about: node, columns: columns))
         case is ValidationError:
             let text = """

@@ -21,7 +21,7 @@ package protocol RegistryProtocol: Equatable, Sendable {
     static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String]
 
     /// A port that serves this protocol alone, from `SettingsReader.listener`. By default none.
-    var listen: Endpoint? { get }
+    var listen: ServerAddress? { get }
 
     /// Called at the start and at each reload.
     init(reading settings: inout some SettingsReader)
@@ -38,7 +38,7 @@ extension RegistryProtocol {
     package static var name: String { "\(Self.self)".lowercased().replacing("protocol", with: "") }
     package static var listener: ListenerRole { .clients }
     package static var routingErrorHeaders: [HTTPHeader] { [] }
-    package var listen: Endpoint? { nil }
+    package var listen: ServerAddress? { nil }
     package func streamRoutes(in context: ProtocolContext) -> [StreamRoute] { [] }
     package static func aliases(in metadata: [InstanceContent.Entry], of app: AppKey) -> [String] {
         []
@@ -66,7 +66,7 @@ package protocol SettingsReader {
     ) -> Choice where Choice.RawValue == String
 
     /// An address to listen on; nil: none. Unlike other settings, it takes effect at a restart.
-    mutating func listener(_ key: String) -> Endpoint?
+    mutating func listener(_ key: String) -> ServerAddress?
 
     /// Whether a switch that an earlier protocol has read is on.
     func isOn(_ key: String) -> Bool
@@ -78,7 +78,7 @@ package protocol SettingsReader {
 /// `enabled` and `listen` of a foreign protocol over HTTP.
 package struct ProtocolSwitch: Equatable, Sendable {
     package let isEnabled: Bool
-    package let listen: Endpoint?
+    package let listen: ServerAddress?
 
     package init(_ table: String, reading settings: inout some SettingsReader) {
         isEnabled = settings.boolean("\(table).enabled", default: false)

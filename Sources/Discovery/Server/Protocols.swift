@@ -55,7 +55,7 @@ package struct Protocols: Equatable, Sendable {
     }
 
     /// The ports of single protocols over HTTP. `index` is a position in `all`.
-    var ownListeners: [(index: Int, endpoint: Endpoint)] {
+    var ownListeners: [(index: Int, endpoint: ServerAddress)] {
         all.enumerated().compactMap { index, served in
             served is any MessageProtocol ? nil : served.listen.map { (index, $0) }
         }
@@ -109,7 +109,7 @@ enum Audience: Equatable, Sendable {
 }
 
 extension SettingReader: SettingsReader {
-    mutating func listener(_ key: String) -> Endpoint? { optionalEndpoint(key, default: nil) }
+    mutating func listener(_ key: String) -> ServerAddress? { optionalEndpoint(key, default: nil) }
 
     func isOn(_ key: String) -> Bool {
         effective.contains(EffectiveSetting(key: key, value: "true"))

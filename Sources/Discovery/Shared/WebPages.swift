@@ -10,7 +10,7 @@ package enum WebPages {
     package static func hasForeignHost(_ request: borrowing Request) -> Bool {
         guard let host = text(of: "Host", in: request) else { return false }
         // Browsers leave port 80 out.
-        guard let place = Endpoint(host) ?? Endpoint("\(host):80") else { return true }
+        guard let place = ServerAddress(host) ?? ServerAddress("\(host):80") else { return true }
         return !place.isLoopback && IPAddress(place.host) == nil
     }
 

@@ -19,7 +19,7 @@ import Testing
             }
         }
         let pods = ImportedInstances(
-            registry: try RegistryConnection([Endpoint(host: "127.0.0.1", port: port)]),
+            registry: try RegistryConnection([ServerAddress(host: "127.0.0.1", port: port)]),
             env: "dev", source: "kubernetes/east")
         let slice = try ImportRig.slice(
             SliceText.slice("s", (0..<3).map { SliceText.pod("p\($0)") }))

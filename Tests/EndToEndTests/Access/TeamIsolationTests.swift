@@ -264,7 +264,7 @@ private struct SwitchedOn: SettingsReader {
     func boolean(_ key: String, default standard: Bool) -> Bool { true }
     func integer(_ key: String, _ value: inout Int, in range: ClosedRange<Int>) {}
     func name(_ key: String, default standard: String) -> String { standard }
-    func listener(_ key: String) -> Endpoint? { nil }
+    func listener(_ key: String) -> ServerAddress? { nil }
     func isOn(_ key: String) -> Bool { true }
     func reject(_ key: String, found: String, allowed: String) {}
 

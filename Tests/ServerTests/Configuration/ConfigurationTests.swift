@@ -22,7 +22,7 @@ import Testing
         #expect(configuration.zones.map(\.name) == ["bj002", "bj003"])
         #expect(configuration.zones.map(\.nodes.count) == [2, 1])
         #expect(configuration.node.startupProtection == TimeSpan.minute)
-        #expect(configuration.listen == Endpoint(host: "10.1.0.10", port: 7171))
+        #expect(configuration.listen == ServerAddress(host: "10.1.0.10", port: 7171))
         #expect(configuration.advertise == configuration.listen)
         #expect(configuration.http.dialMilliseconds == 250)
         #expect(configuration.http.callIdleSeconds == 120)
@@ -92,8 +92,8 @@ import Testing
             listen = "127.0.0.1:9"
             """
         let configuration = try Samples.load(text, flags: flags).configuration
-        #expect(configuration.listen == Endpoint(host: "0.0.0.0", port: 0))
-        #expect(configuration.advertise == Endpoint(host: "a.example", port: 1))
+        #expect(configuration.listen == ServerAddress(host: "0.0.0.0", port: 0))
+        #expect(configuration.advertise == ServerAddress(host: "a.example", port: 1))
         #expect(configuration.admin == nil)
         #expect(configuration.identity == NodeIdentity(zone: "z2", env: "prod", host: "other"))
         #expect(configuration.nodes.map(\.description) == ["10.0.0.1:1", "10.0.0.2:2"])
@@ -136,7 +136,7 @@ import Testing
         let text = Samples.least + "[httpServer]\naddr = \"0.0.0.0:7171\""
         let configuration = try Samples.load(text).configuration
         #expect(configuration.listen.isWildcard)
-        #expect(configuration.advertise == Endpoint(host: "10.9.9.9", port: 7171))
+        #expect(configuration.advertise == ServerAddress(host: "10.9.9.9", port: 7171))
     }
 
     @Test func `a poll is held no longer than a request may take`() throws {
@@ -173,7 +173,7 @@ import Testing
         #expect(!machine.addresses.contains("127.0.0.1"))
         #expect(
             machine.addresses.allSatisfy {
-                Endpoint("[\($0)]:1") != nil || Endpoint("\($0):1") != nil
+                ServerAddress("[\($0)]:1") != nil || ServerAddress("\($0):1") != nil
             })
     }
 

@@ -16,7 +16,8 @@ import Testing
         addresses: [String], expected: [String]
     ) {
         let seeds = Seeds(
-            [.init(address: "n:1", zone: "z")], own: Endpoint(host: "10.0.0.1", port: 1), in: "z"
+            [.init(address: "n:1", zone: "z")], own: ServerAddress(host: "10.0.0.1", port: 1),
+            in: "z"
         ) { _ in addresses }
         #expect(seeds.nodes == expected.map { .init(address: $0, zone: "z") })
         #expect(seeds.names == ["n"])
@@ -27,7 +28,9 @@ import Testing
     ])
     func `another node on this machine stays a seed`(seed: String, zone: String, own: String) {
         let nodes = [ClusterSettings.ConfiguredNode(address: seed, zone: zone)]
-        let seeds = Seeds(nodes, own: Endpoint(host: own, port: 1), in: "z") { _ in ["127.0.0.1"] }
+        let seeds = Seeds(nodes, own: ServerAddress(host: own, port: 1), in: "z") { _ in
+            ["127.0.0.1"]
+        }
         #expect(seeds.nodes == nodes)
     }
 }

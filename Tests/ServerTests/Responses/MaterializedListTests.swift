@@ -177,7 +177,7 @@ import Testing
     }
 
     @Test func `a check is written as the value that filters see`() {
-        var check = HealthCheck(id: "_node_maintenance", name: "<n>", notes: "\"", output: "o\n")
+        var check = ListedCheck(id: "_node_maintenance", name: "<n>", notes: "\"", output: "o\n")
         (check.interval, check.timeout, check.createIndex, check.modifyIndex) = ("1s", "2s", 3, 4)
         for service in [nil, ConsulEntry.Service(id: "i", name: "s", tags: ["a", "b"])] {
             for check in [check, .agent] {

@@ -30,9 +30,9 @@ extension ParsableArguments {
     }
 }
 
-/// The value of a declared property. A slot is a class, because reflection yields only copies of a
-/// wrapper. Only the parser writes to a slot.
-final class Slot<Value: Sendable>: Sendable {
+/// The value of a declared property. A box is a class, because reflection yields only copies of a
+/// wrapper. Only the parser writes to a box.
+final class ValueBox<Value: Sendable>: Sendable {
     let given = Mutex<Value?>(nil)
     let fallback: Value?
 
@@ -46,7 +46,7 @@ final class Slot<Value: Sendable>: Sendable {
     }
 }
 
-extension Slot where Value: ParameterValue {
+extension ValueBox where Value: ParameterValue {
     func parameter(_ kind: Parameter.Kind, name: String, help: ArgumentHelp) -> Parameter {
         Parameter(
             kind: kind, name: name, help: help, isRequired: fallback == nil,

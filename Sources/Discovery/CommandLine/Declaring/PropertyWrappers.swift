@@ -2,7 +2,7 @@ internal import Synchronization
 
 /// A named value: `--env prod` or `--env=prod`. An array takes each repetition of the option.
 @propertyWrapper package struct Option<Value: ParameterValue>: Declaration, Sendable {
-    private var slot = Slot(fallback: Value.absent)
+    private var box = ValueBox(fallback: Value.absent)
     private let name: ParameterName
     private let repetition: Repetition
     private let help: ArgumentHelp
@@ -17,37 +17,37 @@ internal import Synchronization
 
     package init(wrappedValue: Value, name: ParameterName = .long, help: ArgumentHelp = "") {
         self.init(name: name, help: help)
-        slot = Slot(fallback: wrappedValue)
+        box = ValueBox(fallback: wrappedValue)
     }
 
-    package var wrappedValue: Value { slot.value }
+    package var wrappedValue: Value { box.value }
 
     func parameters(for property: String) -> [Parameter] {
-        [slot.parameter(.option(repetition), name: name.text(for: property), help: help)]
+        [box.parameter(.option(repetition), name: name.text(for: property), help: help)]
     }
 }
 
 /// A switch: `--json`. A flag that is on by default has an inverse too, like `--no-watch`.
 @propertyWrapper package struct Flag: Declaration, Sendable {
-    private let slot: Slot<Bool>
+    private let box: ValueBox<Bool>
     private let name: ParameterName
     private let help: ArgumentHelp
 
     package init(wrappedValue: Bool, name: ParameterName = .long, help: ArgumentHelp = "") {
-        slot = Slot(fallback: wrappedValue)
+        box = ValueBox(fallback: wrappedValue)
         self.name = name
         self.help = help
     }
 
-    package var wrappedValue: Bool { slot.value }
+    package var wrappedValue: Bool { box.value }
 
     func parameters(for property: String) -> [Parameter] {
         let name = name.text(for: property)
         var flag = Parameter(kind: .flag, name: name, help: help) { typed in
-            slot.given.withLock { $0 = typed == "--\(name)" }
+            box.given.withLock { $0 = typed == "--\(name)" }
             return true
         }
-        if slot.fallback == true {
+        if box.fallback == true {
             flag.inverseName = "no-\(name)"
             flag.defaultValue = "--\(name)"
         }
@@ -63,7 +63,7 @@ internal import Synchronization
         case postTerminator
     }
 
-    private var slot = Slot(fallback: Value.absent)
+    private var box = ValueBox(fallback: Value.absent)
     private let kind: Parameter.Kind
     private let help: ArgumentHelp
 
@@ -74,13 +74,13 @@ internal import Synchronization
 
     package init(wrappedValue: Value, help: ArgumentHelp = "") {
         self.init(help: help)
-        slot = Slot(fallback: wrappedValue)
+        box = ValueBox(fallback: wrappedValue)
     }
 
-    package var wrappedValue: Value { slot.value }
+    package var wrappedValue: Value { box.value }
 
     func parameters(for property: String) -> [Parameter] {
-        [slot.parameter(kind, name: ParameterName.long.text(for: property), help: help)]
+        [box.parameter(kind, name: ParameterName.long.text(for: property), help: help)]
     }
 }
 

@@ -5,11 +5,11 @@ struct Parser {
     let node: CommandNode
     let warn: (String) -> Void
 
-    /// Throws a `Request` if the words ask for a text instead, and a `ValidationError` if they are
+    /// Throws a `TextRequest` if the words ask for a text instead, and a `ValidationError` if they are
     /// wrong.
     func parse(_ arguments: ArraySlice<String>) throws -> any ParsableCommand {
         if let shell = try CompletionShell.requested(in: arguments) {
-            throw Request.completions(shell)
+            throw TextRequest.completions(shell)
         }
         let command = node.type.init()
         let parameters = command.parameters
@@ -29,7 +29,7 @@ struct Parser {
         // Beside other words, `--version` would report the success of a command that has not run.
         let isAlone = arguments.elementsEqual(["--version"])
         let requests = undeclared.filter { $0.name != "--version" || isAlone }
-        if let request = Request(requests, at: node) { throw request }
+        if let request = TextRequest(requests, at: node) { throw request }
         try checkLeftovers(options: undeclared, values: surplus, firstWord: arguments.first)
         for parameter in parameters where parameter.isRequired {
             guard assignments.contains(where: { $0.parameter.label == parameter.label }) else {
@@ -38,7 +38,7 @@ struct Parser {
         }
         if let help = command as? HelpCommand {
             try checkTopic(help.subcommands.first)
-            throw Request.helpAbout(help.subcommands)
+            throw TextRequest.helpAbout(help.subcommands)
         }
         try command.validateWithGroups()
         return command

@@ -75,10 +75,10 @@ struct BackupCommand: ClientCommand {
     }
 
     private func snapshot(from caller: RegistryConnection) throws(CommandFailure)
-        -> (Transaction, Endpoint)
+        -> (Transaction, ServerAddress)
     {
         var failures: [String] = []
-        var partial: (Transaction, Endpoint)?
+        var partial: (Transaction, ServerAddress)?
         for address in caller.nodes {
             do {
                 let body = try caller.download(

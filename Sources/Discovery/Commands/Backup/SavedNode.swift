@@ -4,11 +4,11 @@ internal import DiscoveryWire
 /// The node behind the admin port that a backup is from. The other commands take their nodes from
 /// `DISCOVERY_NODES`, so an operator may well believe that `backup` does too.
 struct SavedNode {
-    private let admin: Endpoint
+    private let admin: ServerAddress
     /// Nil for a node before release 1.4.
     private var own: API.Member?
 
-    init(admin: Endpoint, _ caller: RegistryConnection) {
+    init(admin: ServerAddress, _ caller: RegistryConnection) {
         self.admin = admin
         do {
             let page = try caller.page("/ui/status", at: admin)

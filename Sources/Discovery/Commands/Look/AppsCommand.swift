@@ -62,10 +62,10 @@ struct AppsCommand: ClientCommand {
         -> [[String]: Int]
     {
         let fields = [("env", "any"), ("all_envs", "true"), ("state", "unknown,unreachable")]
-        guard let answer = try registry.askIfServed(.search, fields), answer.code == 0 else {
+        guard let response = try registry.askIfServed(.search, fields), response.code == 0 else {
             return [:]
         }
-        let listed = try answer.data(JSONMap<API.App>.self).values.flatMap(\.instances).filter(
+        let listed = try response.data(JSONMap<API.App>.self).values.flatMap(\.instances).filter(
             \.isUp)
         return Dictionary(listed.map { ([$0.key.appid, $0.key.env], 1) }, uniquingKeysWith: +)
     }

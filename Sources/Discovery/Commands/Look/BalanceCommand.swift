@@ -36,11 +36,11 @@ struct BalanceCommand: ClientCommand {
         let registry = try nodes.connect()
         let zone = try zone.value(at: registry)
         let app = try env.app(app.appID, at: registry)
-        let answer = try registry.ask(.balance, app.fields + [("zone", zone)])
-        if answer.code == -404 { app.suggestOthers(at: registry) }
-        try answer.checked("no instances of \(app.appid) in env \(app.env)")
-        if format.json { return try format.show(answer.rawData) }
-        let balance = try answer.data(API.Balance.self)
+        let response = try registry.ask(.balance, app.fields + [("zone", zone)])
+        if response.code == -404 { app.suggestOthers(at: registry) }
+        try response.checked("no instances of \(app.appid) in env \(app.env)")
+        if format.json { return try format.show(response.rawData) }
+        let balance = try response.data(API.Balance.self)
         if balance.targets.isEmpty {
             try StateCounts.explainMissing([app.appid], env: app.env, at: registry).tell()
         }

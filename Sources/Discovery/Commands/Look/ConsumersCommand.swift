@@ -48,13 +48,13 @@ struct ConsumersCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect(seconds: 120)
         let name = try env.app(app ?? of ?? "", at: registry)
-        let answer = try registry.ask(
+        let response = try registry.ask(
             .consumers, [("env", name.env), (app == nil ? "of" : "appid", name.appid)])
-        let list = try answer.data(API.Consumers.self)
+        let list = try response.data(API.Consumers.self)
         let text = app == nil ? "no read by an instance of" : "no consumer of"
         let none = "the nodes have seen \(text) \(name.appid) in env \(name.env)"
         if format.json {
-            try format.show(answer.rawData)
+            try format.show(response.rawData)
         } else {
             try CommandOutput.show((list.rows.isEmpty ? [none] : list.table.lines) + list.caveats)
         }

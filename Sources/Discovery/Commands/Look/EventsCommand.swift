@@ -107,7 +107,7 @@ struct EventsCommand: ClientCommand {
     }
 
     private func follow(
-        _ first: String, _ filter: Fields, _ registry: RegistryConnection,
+        _ first: String, _ filter: NameValuePairs, _ registry: RegistryConnection,
         _ printer: inout EventPrinter
     ) throws(CommandFailure) {
         var (cursor, isLost) = (first, false)

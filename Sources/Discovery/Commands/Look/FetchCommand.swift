@@ -121,9 +121,9 @@ struct FetchCommand: ClientCommand {
             throw .negative("no such instance is in env \(env)")
         }
         let plain = fields + [("status", status?.mask ?? "1")]
-        let answer = try registry.ask(.fetchs, plain + [("format", "liveness")])
+        let response = try registry.ask(.fetchs, plain + [("format", "liveness")])
         // That format is always by zone, and JSON has to keep the shape that the node is set to.
-        let found = try show(answer, as: format.json ? try registry.ask(.fetchs, plain) : nil)
+        let found = try show(response, as: format.json ? try registry.ask(.fetchs, plain) : nil)
         let missing = appIDs.filter { !found.contains($0) }
         if missing.isEmpty { return }
         if status?.name ?? "up" == "up" {
@@ -134,13 +134,15 @@ struct FetchCommand: ClientCommand {
     }
 
     /// Returns the apps that have instances. `shaped`: the response that JSON follows.
-    private func show(_ answer: Answer, as shaped: Answer? = nil) throws(CommandFailure) -> Set<
-        String
-    > {
-        var listing: API.Listing = try answer.decode(try answer.checked().tree)
+    private func show(_ response: NodeResponse, as shaped: NodeResponse? = nil)
+        throws(CommandFailure) -> Set<
+            String
+        >
+    {
+        var listing: API.Listing = try response.decode(try response.checked().tree)
         if let shaped { listing.apps = try shaped.data() }
         let table = InstanceTable(listing)
-        try format.json ? format.show(table.annotating((shaped ?? answer).rawData)) : table.show()
+        try format.json ? format.show(table.annotating((shaped ?? response).rawData)) : table.show()
         return Set(table.rows.map(\.instance.key.appid))
     }
 }

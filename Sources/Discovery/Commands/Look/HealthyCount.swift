@@ -18,8 +18,8 @@ struct HealthyCount {
     {
         table = InstanceTable(try registry.listing(app.fields + [("zone", zone ?? "")]))
         // Asked after the list, so that no new instance counts. Nodes before 1.5 cannot tell.
-        let answer = try registry.askIfServed(.unchecked, app.fields)
-        let unchecked = Set(try answer?.data([API.Instance].self).map(\.key.names) ?? [])
+        let response = try registry.askIfServed(.unchecked, app.fields)
+        let unchecked = Set(try response?.data([API.Instance].self).map(\.key.names) ?? [])
         for (instance, standing) in table.rows {
             let own = String(decoding: instance.content?.effectiveVersion ?? [], as: UTF8.self)
             if own != version ?? own {

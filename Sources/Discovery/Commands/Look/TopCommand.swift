@@ -74,7 +74,8 @@ struct TopCommand: ClientCommand {
         usleep(UInt32(milliseconds % 1000) * 1000)
     }
 
-    private func look(_ addresses: [Endpoint], _ caller: RegistryConnection) -> [TopView.Look] {
+    private func look(_ addresses: [ServerAddress], _ caller: RegistryConnection) -> [TopView.Look]
+    {
         addresses.map { address in
             do throws(CommandFailure) {
                 let page = try caller.page("/metrics", at: address)

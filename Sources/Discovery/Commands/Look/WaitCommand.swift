@@ -79,15 +79,17 @@ struct WaitCommand: ClientCommand {
                     continue
                 }
                 if left == 0 { return try finish(count) }
-                let answer = try registry.ask(
+                let response = try registry.ask(
                     .polls, seconds: 10, hold: min(left, Self.holdMilliseconds)
                 ) {
                     app.fields + [
                         ("zone", zone ?? ""), ("latest_timestamp", "\(latest["\($0)"] ?? 0)"),
                     ]
                 }
-                if answer.code == 0, let news = try answer.data(JSONMap<API.App>.self)[app.appid] {
-                    latest["\(answer.node)"] = news.latest
+                if response.code == 0,
+                    let news = try response.data(JSONMap<API.App>.self)[app.appid]
+                {
+                    latest["\(response.node)"] = news.latest
                 }
             } catch {
                 if end.millisecondsLeft == 0 || !error.mayPass { throw error }

@@ -48,14 +48,14 @@ struct WhyCommand: ClientCommand {
         let hostname = try names?.hostname
         var told: Set<String> = []
         while true {
-            let answer = try registry.ask(.why, app.fields + [("hostname", hostname ?? "")])
-            let data = try answer.data(API.Story.self)
+            let response = try registry.ask(.why, app.fields + [("hostname", hostname ?? "")])
+            let data = try response.data(API.Story.self)
             var story = InstanceStory(data, hostname: hostname)
             if !format.json {
                 let news = data.events.filter { told.insert($0.tree.json).inserted }
                 try CommandOutput.show(news.map(story.line))
             } else if told.insert(data.events.tree.json).inserted {
-                try format.show(answer.rawData)
+                try format.show(response.rawData)
             }
             if follow {
                 sleep(Self.pauseSeconds)
@@ -94,9 +94,9 @@ struct WhyCommand: ClientCommand {
         let nodeZones = Set(nodes.map(\.zone))
         var remote = Set(instances.filter(\.isListed).map(\.zone)).subtracting(nodeZones)
         for zone in nodeZones where !remote.isEmpty {
-            let answer = try registry.ask(.balance, app.fields + [("zone", zone)])
-            if answer.code == 0 {
-                remote.subtract(try answer.data(API.Balance.self).targets.map(\.zone))
+            let response = try registry.ask(.balance, app.fields + [("zone", zone)])
+            if response.code == 0 {
+                remote.subtract(try response.data(API.Balance.self).targets.map(\.zone))
             }
         }
         return remote

@@ -30,7 +30,7 @@ struct CancelCommand: ClientCommand {
     private func cancel() throws(CommandFailure) {
         let registry = try nodes.connect()
         let (key, missing, _) = try instance.existing(at: registry)
-        let answer = try registry.ask(.cancel, key.fields).checked(missing)
-        try format.confirm(answer, "deregistered \(key.title)")
+        let response = try registry.ask(.cancel, key.fields).checked(missing)
+        try format.confirm(response, "deregistered \(key.title)")
     }
 }

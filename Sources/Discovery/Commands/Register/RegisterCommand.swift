@@ -93,7 +93,7 @@ struct RegisterCommand: ClientCommand {
         let registry = try nodes.connect()
         let key = try instance.key(at: registry)
         let own = [("status", status.value), ("version", version), ("metadata", Pair.json(meta))]
-        let answer = try registry.ask(.register, key.fields + own + addr.map { ("addrs", $0) })
-        try format.confirm(try answer.checked(), "registered \(key.title)")
+        let response = try registry.ask(.register, key.fields + own + addr.map { ("addrs", $0) })
+        try format.confirm(try response.checked(), "registered \(key.title)")
     }
 }

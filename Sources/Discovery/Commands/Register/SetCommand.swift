@@ -45,10 +45,10 @@ struct SetCommand: ClientCommand {
         var fields = key.fields
         if let status { fields.append(("status", status.value)) }
         if !meta.isEmpty { fields.append(("metadata", Pair.json(meta))) }
-        let answer = try registry.ask(.set, fields)
+        let response = try registry.ask(.set, fields)
         // Nodes refuse a `set` as a whole if they do not know one of its instances.
-        if answer.code == -400, isAbsent { throw .negative(missing) }
-        try format.confirm(try answer.checked(missing), "updated \(key.title)")
+        if response.code == -400, isAbsent { throw .negative(missing) }
+        try format.confirm(try response.checked(missing), "updated \(key.title)")
         if meta.contains(where: { $0.key == "weight" }) {
             MissingWeights.warn(about: API.AppName(env: key.env, appid: key.appid), at: registry)
         }

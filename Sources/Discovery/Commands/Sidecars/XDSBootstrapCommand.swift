@@ -58,7 +58,7 @@ struct XDSBootstrapCommand: ClientCommand {
             "locality": Self.texts(["zone": zone.zone ?? Environment["ZONE"]]),
             "metadata": Self.texts([
                 "discovery.env": env.env ?? Environment["DEPLOY_ENV"],
-                "discovery.token": try Credentials.token(),
+                "discovery.token": try CommandCredentials.token(),
             ]),
         ])
         try CommandOutput.write(
@@ -67,24 +67,24 @@ struct XDSBootstrapCommand: ClientCommand {
 
     /// A client that has its endpoints stays with the first target, which therefore has to reach
     /// all nodes. It turns to the others if the first fails before any response.
-    static func targets(of nodes: [Endpoint]) throws(CommandFailure) -> [String] {
+    static func targets(of nodes: [ServerAddress]) throws(CommandFailure) -> [String] {
         guard nodes.allSatisfy({ $0.path.isEmpty && $0.isSecure == nodes[0].isSecure }) else {
             throw .broken("gRPC takes no path behind an address, and TLS for all nodes or for none")
         }
-        let sockets = nodes.map { Endpoint(host: $0.host, port: $0.port).description }
+        let sockets = nodes.map { ServerAddress(host: $0.host, port: $0.port).description }
         let all = listScheme(of: nodes).map { [$0 + sockets.joined(separator: ",")] } ?? []
         return all + sockets.map { "dns:///\($0)" }
     }
 
     /// Nil unless one target can list the nodes. With TLS it cannot, because gRPC would check every
     /// certificate against the whole list.
-    private static func listScheme(of nodes: [Endpoint]) -> String? {
+    private static func listScheme(of nodes: [ServerAddress]) -> String? {
         guard nodes.count > 1, !nodes[0].isSecure else { return nil }
         let widths = Set(nodes.map { IPAddress($0.host)?.width })
         return widths == [32] ? "ipv4:" : widths == [128] ? "ipv6:" : nil
     }
 
-    static func warnings(for nodes: [Endpoint]) -> [String] {
+    static func warnings(for nodes: [ServerAddress]) -> [String] {
         var warnings: [String] = []
         if nodes.count > 1, IPAddress(nodes[0].host) != nil {
             warnings.append(

@@ -54,8 +54,8 @@ extension API.AppName {
     func suggestOthers(at registry: RegistryConnection) {
         warnOfCase(at: registry)
         do {
-            let answer = try registry.ask(.search, fields + [("all_envs", "true")])
-            let apps = try answer.data(JSONMap<API.App>.self).values
+            let response = try registry.ask(.search, fields + [("all_envs", "true")])
+            let apps = try response.data(JSONMap<API.App>.self).values
             let envs = Set(apps.flatMap(\.instances).map(\.key.env)).sorted().prefix(10)
             if envs.isEmpty || envs.contains(env) { return }
             CommandOutput.note(

@@ -39,7 +39,7 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
     /// request does that: permissions may come back. A refusal by HTTP itself may be a proxy's.
     func endsFollower(hasWorked: Bool) -> Bool {
         guard case .refused(let code, _) = self else { return false }
-        return hasWorked ? code == -400 : Failover<Endpoint>.isFinal(code: code)
+        return hasWorked ? code == -400 : Failover<ServerAddress>.isFinal(code: code)
     }
 
     func tell() {

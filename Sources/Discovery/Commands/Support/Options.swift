@@ -26,7 +26,7 @@ struct NodeOptions: ParsableArguments {
         try isFollowing ? RegistryConnection(try addresses) : connect(seconds: seconds)
     }
 
-    var addresses: [Endpoint] {
+    var addresses: [ServerAddress] {
         get throws(CommandFailure) {
             let variable = server == nil ? DeprecatedUsage.nodesVariable() : nil
             return try NodeOptions.addresses(
@@ -36,7 +36,7 @@ struct NodeOptions: ParsableArguments {
     }
 
     /// The admin addresses that `--admin` names.
-    static func adminAddresses(_ text: String?) throws(CommandFailure) -> [Endpoint] {
+    static func adminAddresses(_ text: String?) throws(CommandFailure) -> [ServerAddress] {
         try addresses(
             text ?? Environment["DISCOVERY_ADMIN"] ?? "127.0.0.1:7172",
             of: "--admin or DISCOVERY_ADMIN")
@@ -45,12 +45,12 @@ struct NodeOptions: ParsableArguments {
     /// Reads addresses with commas between them. `option`: where they were given.
     static func addresses(
         _ text: String, of option: String
-    ) throws(CommandFailure) -> [Endpoint] {
+    ) throws(CommandFailure) -> [ServerAddress] {
         let allowed = "an address like \"10.0.0.1:7171\" or \"https://10.0.0.1:7443\""
-        var nodes: [Endpoint] = []
+        var nodes: [ServerAddress] = []
         for item in text.split(separator: ",") {
             let item = item.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-            guard let node = Endpoint(url: item), !node.isWildcard, node.port > 0 else {
+            guard let node = ServerAddress(url: item), !node.isWildcard, node.port > 0 else {
                 // What comes before an @ is a token.
                 let found = item.contains("@") ? "an address with a user" : "\"\(item)\""
                 let advice = item.contains("@") ? "; put the token into DISCOVERY_TOKEN" : ""
@@ -80,8 +80,8 @@ struct OutputOptions: ParsableArguments {
     }
 
     /// Confirms a write whose response has no data.
-    func confirm(_ answer: Answer, _ sentence: String) throws(CommandFailure) {
-        if json { try show(answer.tree) } else { CommandOutput.note(sentence) }
+    func confirm(_ response: NodeResponse, _ sentence: String) throws(CommandFailure) {
+        if json { try show(response.tree) } else { CommandOutput.note(sentence) }
     }
 }
 

@@ -58,12 +58,12 @@ struct DrainCommand: ClientCommand {
         let registry = try nodes.connect()
         let (named, names) = try instance.fields(at: registry)
         let own = [("seconds", end.ahead.seconds), ("reason", reason), ("force", "\(force)")]
-        let answer = try registry.ask(.drain, named + own)
-        if answer.code == -400, instance.zone == nil, names.isAbsent {
-            throw .negative(answer.message + names.hint)
+        let response = try registry.ask(.drain, named + own)
+        if response.code == -400, instance.zone == nil, names.isAbsent {
+            throw .negative(response.message + names.hint)
         }
-        let report = try answer.data(API.DrainReport.self)
-        if format.json { return try format.show(answer.rawData) }
+        let report = try response.data(API.DrainReport.self)
+        if format.json { return try format.show(response.rawData) }
         let time = DurationText.text(milliseconds: end.ahead.milliseconds)
         try CommandOutput.show(
             ["\(instance.hostname) takes no traffic for \(time)"]

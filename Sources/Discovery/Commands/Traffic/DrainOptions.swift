@@ -24,7 +24,7 @@ struct DrainOptions: ParsableArguments {
     var hostname: String { host.hostname ?? "" }
 
     func fields(at registry: RegistryConnection) throws(CommandFailure) -> (
-        fields: Fields, names: InstanceNames
+        fields: NameValuePairs, names: InstanceNames
     ) {
         let app = try env.app(app.appID, at: registry)
         let names = try InstanceNames(hostname, of: app, zone: zone, at: registry)

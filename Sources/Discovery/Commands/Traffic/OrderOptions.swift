@@ -35,9 +35,9 @@ struct OrderOptions: ParsableArguments {
     ) throws(CommandFailure) {
         let all = (fields + [("reason", reason), ("dry_run", "\(dryRun)")])
             .compactMap { name, value in value.map { (name, $0) } }
-        let answer = try registry.ask(route, all).checked(nothing)
-        if format.json { return try format.show(answer.rawData) }
-        var report = try answer.data(API.RuleReport.self)
+        let response = try registry.ask(route, all).checked(nothing)
+        if format.json { return try format.show(response.rawData) }
+        var report = try response.data(API.RuleReport.self)
         // bilibili nodes follow a split that only excludes, unless an earlier release undoes that.
         if !report.unable.isEmpty, report.rule.onlyExcludes,
             Set(report.unable).isSubset(of: registry.bilibiliNodes())

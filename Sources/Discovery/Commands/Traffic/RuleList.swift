@@ -83,10 +83,11 @@ struct RuleList {
     )
         throws(CommandFailure) -> [String]
     {
-        guard let answer = try registry.askIfServed(.orders, app.fields), answer.code == 0 else {
+        guard let response = try registry.askIfServed(.orders, app.fields), response.code == 0
+        else {
             return []
         }
-        let body = try answer.data(API.Rules.self)
+        let body = try response.data(API.Rules.self)
         return body.rules.filter { caller == nil || [nil, caller].contains($0.callers) }.map(
             \.sentence)
             + body.spilling.map { "\($0) is below the threshold, and spills over" }

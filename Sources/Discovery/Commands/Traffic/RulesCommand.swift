@@ -46,10 +46,10 @@ struct RulesCommand: ClientCommand {
     private func drains(of list: RuleList, at registry: RegistryConnection) throws(CommandFailure)
         -> ([API.Drain], Coverage)
     {
-        let answer = try registry.ask(
+        let response = try registry.ask(
             .drains, [("env", list.env ?? ""), ("appid", list.appID ?? "")])
-        if answer.code == -403 { return ([], .cut) }
-        let drains = try answer.data([API.Drain].self).filter {
+        if response.code == -403 { return ([], .cut) }
+        let drains = try response.data([API.Drain].self).filter {
             $0.key.env == list.env ?? $0.key.env && $0.key.appid == list.appID ?? $0.key.appid
         }
         return (drains, .whole)

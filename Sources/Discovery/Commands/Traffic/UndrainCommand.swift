@@ -27,10 +27,10 @@ struct UndrainCommand: ClientCommand {
 
     private func undrain() throws(CommandFailure) {
         let registry = try nodes.connect()
-        let answer = try registry.ask(.undrain, try instance.fields(at: registry).fields)
+        let response = try registry.ask(.undrain, try instance.fields(at: registry).fields)
             .checked("\(instance.hostname) is not drained; see discovery rules")
-        if format.json { return try format.show(answer.rawData) }
-        let report = try answer.data(API.DrainReport.self)
+        if format.json { return try format.show(response.rawData) }
+        let report = try response.data(API.DrainReport.self)
         try CommandOutput.show(
             ["\(instance.hostname) is no longer drained"]
                 + report.delivery.lines(isStored: report.isStored))

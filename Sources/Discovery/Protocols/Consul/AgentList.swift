@@ -75,7 +75,7 @@ enum AgentList: ResponseEncoder {
     private static func checks(_ instance: Instance, _ scope: Scope) -> [(String, ConsulValue)] {
         let entry = ConsulEntry(instance)
         let isOwnRecord = instance.key.isOfMachine && ConsulNode(of: instance)?.isExternal != true
-        return (isOwnRecord ? HealthCheck.all(ofRecord: instance) : entry?.checks ?? []).map {
+        return (isOwnRecord ? ListedCheck.all(ofRecord: instance) : entry?.checks ?? []).map {
             ($0.id, $0.value(on: scope.node.name, of: entry?.service))
         }
     }

@@ -5,7 +5,7 @@ internal import DiscoveryWire
 /// The requests to an agent that are about its machine.
 extension ConsulAgent {
     func setMachineMaintenance() throws(Rejection) -> Decoded {
-        let (id, reason) = (HealthCheck.machineMaintenanceID, try maintenanceReason())
+        let (id, reason) = (ListedCheck.machineMaintenanceID, try maintenanceReason())
         return try changeMachine { machine throws(Rejection) in
             guard let reason else { return try machine.remove(id) }
             let check = FixedCheck(id: id, name: "Node Maintenance Mode", notes: reason)

@@ -227,8 +227,8 @@ struct ConsulAgent {
 
     /// To Consul a maintenance is one of the checks.
     func deregister(check id: String) throws(Rejection) -> Decoded {
-        if id.hasPrefix(HealthCheck.serviceMaintenancePrefix) {
-            let service = id.dropFirst(HealthCheck.serviceMaintenancePrefix.count)
+        if id.hasPrefix(ListedCheck.serviceMaintenancePrefix) {
+            let service = id.dropFirst(ListedCheck.serviceMaintenancePrefix.count)
             return try setMaintenance(of: String(service), reason: nil, ifUnknown: 200)
         }
         let removal: Step = { instance, _ throws(Rejection) in

@@ -110,7 +110,7 @@ struct ConsulChecks {
         try checkCount()
         if !key.isOfMachine,
             let reserved = (all.filter { $0.position == nil }.map(\.id) + fixed.map(\.id)).first(
-                where: HealthCheck.isReserved)
+                where: ListedCheck.isReserved)
         {
             throw .unsupported("no check of a service may have the ID \(Message.quote(reserved))")
         }

@@ -97,20 +97,21 @@ struct ConsulCluster: ResponseEncoder {
     }
 
     private func member(_ node: NodeEntry, isOwn: Bool) -> ConsulValue {
-        let endpoint = Endpoint(node.address) ?? Endpoint(host: node.address, port: 0)
+        let endpoint = ServerAddress(node.address) ?? ServerAddress(host: node.address, port: 0)
         let name = (isOwn ? nodeName : node.address) + (isWAN ? ".\(node.zone)" : "")
         return member(name, at: endpoint, in: node.zone, role: "consul", isAlive: node.status == 0)
     }
 
     private func client(of own: NodeEntry) -> ConsulValue {
         member(
-            caller.name, at: Endpoint(host: caller.address, port: 0), in: own.zone, role: "node",
+            caller.name, at: ServerAddress(host: caller.address, port: 0), in: own.zone,
+            role: "node",
             isAlive: true)
     }
 
     /// Status and versions are those of Serf.
     private func member(
-        _ name: String, at endpoint: Endpoint, in zone: String, role: String, isAlive: Bool
+        _ name: String, at endpoint: ServerAddress, in zone: String, role: String, isAlive: Bool
     ) -> ConsulValue {
         let tags = [
             "build": "\(Self.version):", "dc": zone, "role": role, "segment": "", "vsn": "2",

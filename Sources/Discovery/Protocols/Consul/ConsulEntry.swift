@@ -40,9 +40,9 @@ struct ConsulEntry {
     var node: ConsulNode
     let zone: String
     var service: Service
-    var checks: [HealthCheck] = []
+    var checks: [ListedCheck] = []
     /// The checks of the machine that registered the service, or that has its address.
-    var machineChecks: [HealthCheck] = []
+    var machineChecks: [ListedCheck] = []
     /// False for a service of the catalog, or of another protocol.
     var hasAgent = false
     /// Whether it is listed under its address, and another machine has registered it.
@@ -52,7 +52,7 @@ struct ConsulEntry {
     /// For lists of checks, which clients join by their node. The other services of that node are
     /// not affected by the machine of a service that is away. Fabio takes one passing check for a
     /// healthy service, so a copy has either its machine's failures or its own checks.
-    var listedChecks: [HealthCheck] {
+    var listedChecks: [ListedCheck] {
         guard isCopy else { return checks + (isAway ? machineChecks.map(\.forOneService) : []) }
         let failing = machineChecks.filter { $0.state == .critical }
         return failing.isEmpty && !checks.isEmpty
@@ -77,7 +77,7 @@ extension ConsulEntry {
             (service.id, service.name, service.tags) = (Self.ownName, Self.ownName, [])
             (hasAgent, node.meta) = (true, exchange(&service.meta, with: [:]))
         } else {
-            checks = HealthCheck.all(of: instance, ConsulChecks(of: instance), service: service)
+            checks = ListedCheck.all(of: instance, ConsulChecks(of: instance), service: service)
             guard instance.key.isOfCopy else { return }
             (isCopy, machineChecks) = (true, checks.filter(\.isOfMachine))
             checks.removeAll(where: \.isOfMachine)
@@ -122,7 +122,7 @@ extension ConsulEntry {
         isAway = ExternalIDs(instance.content)?.hosts.count != 1
         let host = hasAgent ? record.address : node.name
         for other in instance.conditions.machine?.records ?? [] {
-            machineChecks += HealthCheck.all(ofRecord: other)
+            machineChecks += ListedCheck.all(ofRecord: other)
             guard other.describesMachine, let described = ConsulNode(of: other) else { continue }
             if other.isRegistered(at: host) || described.name == node.name {
                 node = described

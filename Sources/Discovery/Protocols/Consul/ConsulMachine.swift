@@ -39,7 +39,7 @@ struct ConsulMachine {
     /// Throws if so many further records would be too many.
     func checkRoom(for checkIDs: [String]) throws(Rejection) {
         var keys = Set(instances.map(\.key).filter(\.isOfMachine))
-        for id in checkIDs + [HealthCheck.machineMaintenanceID, ""] { keys.insert(try key(id)) }
+        for id in checkIDs + [ListedCheck.machineMaintenanceID, ""] { keys.insert(try key(id)) }
         // Each of a service's two hosts has a half.
         guard keys.count > MachineRecords.recordsMax / 2 else { return }
         throw .unsupported("a machine may have at most \(MachineRecords.recordsMax / 2 - 2) checks")

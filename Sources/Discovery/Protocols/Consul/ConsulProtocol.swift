@@ -9,7 +9,7 @@ package struct ConsulProtocol: RegistryProtocol {
     private let settings: ProtocolSwitch
     private let rule: ConsulIDRule
 
-    package var listen: Endpoint? { settings.listen }
+    package var listen: ServerAddress? { settings.listen }
 
     package var addressesOverlap: Bool { rule.addresses == .overlapping }
 

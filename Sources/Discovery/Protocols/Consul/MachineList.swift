@@ -103,7 +103,7 @@ extension ConsulList {
 
     /// The checks that the query asks for, with commas between them.
     func bytes(
-        of checks: [HealthCheck], on node: ConsulNode, of service: ConsulEntry.Service?,
+        of checks: [ListedCheck], on node: ConsulNode, of service: ConsulEntry.Service?,
         _ sieve: Sieve
     ) -> [UInt8] {
         var out: [UInt8] = []

@@ -23,7 +23,7 @@ struct MachineTable {
         fileprivate var claim = Claim.none
         fileprivate var isInUse = false
         fileprivate var hasAgent = false
-        fileprivate var checks: [HealthCheck] = []
+        fileprivate var checks: [ListedCheck] = []
         fileprivate var serviceDigest: UInt64 = 0
 
         var name: Name { Name(node: node.name, zone: zone) }
@@ -38,7 +38,7 @@ struct MachineTable {
         var isInUse = false
         private var isDescribed = false
         private var hasAgent = false
-        private var ownChecks: [String: HealthCheck] = [:]
+        private var ownChecks: [String: ListedCheck] = [:]
         /// The exclusive or of the digests of its services.
         private var services: UInt64 = 0
 
@@ -47,8 +47,8 @@ struct MachineTable {
 
         /// Watchers such as Traefik's compare lists of checks. So the agent's check changes with
         /// the services, or one without a check would go unnoticed.
-        var checks: [HealthCheck] {
-            var agent = HealthCheck.agent
+        var checks: [ListedCheck] {
+            var agent = ListedCheck.agent
             agent.modifyIndex += Int64(services % 1_000_000_000)
             return ownChecks.values.sorted { $0.id < $1.id } + (hasAgent ? [agent] : [])
         }
@@ -89,7 +89,7 @@ extension MachineTable.Part {
             node: node, zone: String(decoding: instance.zone, as: UTF8.self),
             hasAgent: node.isExternal != true)
         guard instance.key.isOfMachine else { return }
-        (isInUse, checks) = (true, HealthCheck.all(ofRecord: instance))
+        (isInUse, checks) = (true, ListedCheck.all(ofRecord: instance))
         if instance.describesMachine { claim = .description }
     }
 

@@ -7,7 +7,7 @@ internal import DiscoveryWire
 /// because filters leave its proxies out by them.
 enum Selectors {
     static let node = sample.node.value(in: "").type
-    static let check = HealthCheck.agent.value(on: "", of: nil).type
+    static let check = ListedCheck.agent.value(on: "", of: nil).type
     static let service = meshed(sample.service.value, "").type
     static let catalog = meshed(sample.catalogValue, "Service").type
     static let health = FilterType.record([

@@ -16,7 +16,7 @@ struct DNSSettings: Equatable, Sendable {
 package struct DNSProtocol: MessageProtocol {
     package static let name = "dns"
 
-    package let listen: Endpoint?
+    package let listen: ServerAddress?
     private var settings = DNSSettings()
 
     /// Leaves room for the name of an IPv6 address below the domain.

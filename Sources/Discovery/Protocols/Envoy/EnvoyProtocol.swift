@@ -12,7 +12,7 @@ package struct EnvoyProtocol: RegistryProtocol {
     private let settings: ProtocolSwitch
     private var quota = ClusterQuota()
 
-    package var listen: Endpoint? { settings.listen }
+    package var listen: ServerAddress? { settings.listen }
 
     /// Envoy lists its extensions in each request, some 3,000 values.
     static let valuesMax = 20_000

@@ -8,7 +8,7 @@ internal import DiscoveryWire
 package struct EurekaProtocol: RegistryProtocol {
     private let settings: ProtocolSwitch
 
-    package var listen: Endpoint? { settings.listen }
+    package var listen: ServerAddress? { settings.listen }
 
     package init(reading settings: inout some SettingsReader) {
         self.settings = ProtocolSwitch("eureka", reading: &settings)

@@ -12,13 +12,13 @@ internal import DiscoveryWire
 struct Configuration: Sendable, Equatable {
     var identity: NodeIdentity
     /// Where the registry is served. Port 0 lets the system choose (tests do).
-    var listen = Endpoint(host: "127.0.0.1", port: 7171)
+    var listen = ServerAddress(host: "127.0.0.1", port: 7171)
     /// The address that clients and other nodes are told to call. Never a wildcard address. Port 0
     /// stands for the port that `listen` got.
-    var advertise = Endpoint(host: "127.0.0.1", port: 7171)
+    var advertise = ServerAddress(host: "127.0.0.1", port: 7171)
     /// Where `/metrics`, `/livez` and `/readyz` are served. Nil serves them nowhere. Loopback by
     /// default because they tell a stranger too much.
-    var admin: Endpoint? = Endpoint(host: "127.0.0.1", port: 7172)
+    var admin: ServerAddress? = ServerAddress(host: "127.0.0.1", port: 7172)
     var adminAccess = AdminSettings()
     /// Empty: none; see `ClusterIdentity`.
     var clusterName = ""
@@ -28,7 +28,7 @@ struct Configuration: Sendable, Equatable {
     /// Their `X-Forwarded-For` names the client.
     var trustedProxies: [AddressRange] = []
     /// The configured nodes of this zone. This node may be among them.
-    var nodes: [Endpoint] = []
+    var nodes: [ServerAddress] = []
     /// The nodes of the other zones, ordered by zone name.
     var zones: [RemoteZone] = []
     /// What the other modules are started with. Their own settings have the defaults.
@@ -98,7 +98,7 @@ struct NodeIdentity: Sendable, Equatable {
 /// Another data centre and the nodes that are known in it.
 struct RemoteZone: Sendable, Equatable {
     var name: String
-    var nodes: [Endpoint]
+    var nodes: [ServerAddress]
 }
 
 extension Configuration {
@@ -232,8 +232,8 @@ extension Configuration {
     /// wildcard it is the machine's first address that is not loopback. A link-local address is the
     /// last resort, because some platforms give every container the same one.
     private static func advertise(
-        reading reader: inout SettingReader, listen: Endpoint, machine: Machine
-    ) -> Endpoint {
+        reading reader: inout SettingReader, listen: ServerAddress, machine: Machine
+    ) -> ServerAddress {
         let key = "cluster.advertise"
         if let given = reader.endpointIfPresent(key) {
             if given.isWildcard {

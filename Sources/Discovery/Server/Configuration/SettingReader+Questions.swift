@@ -113,7 +113,7 @@ extension SettingReader {
         return value
     }
 
-    mutating func endpoint(_ key: String, default standard: Endpoint) -> Endpoint {
+    mutating func endpoint(_ key: String, default standard: ServerAddress) -> ServerAddress {
         guard let value = endpointIfPresent(key) else {
             note(key, "\"\(standard)\"")
             return standard
@@ -121,9 +121,11 @@ extension SettingReader {
         return value
     }
 
-    mutating func endpointIfPresent(_ key: String) -> Endpoint? {
-        let value = ask(key, default: Endpoint?.none, allowed: Rule.address) { value in
-            guard case .string(let text) = value, let endpoint = Endpoint(text) else { return nil }
+    mutating func endpointIfPresent(_ key: String) -> ServerAddress? {
+        let value = ask(key, default: ServerAddress?.none, allowed: Rule.address) { value in
+            guard case .string(let text) = value, let endpoint = ServerAddress(text) else {
+                return nil
+            }
             return .some(endpoint)
         }
         if let value { note(key, "\"\(value)\"") }
@@ -131,18 +133,20 @@ extension SettingReader {
     }
 
     /// An address, or "" for none.
-    mutating func optionalEndpoint(_ key: String, default standard: Endpoint?) -> Endpoint? {
+    mutating func optionalEndpoint(_ key: String, default standard: ServerAddress?)
+        -> ServerAddress?
+    {
         let allowed = "\(Rule.address), or \"\" for none"
         let value = ask(key, default: standard, allowed: allowed) { value in
             guard case .string(let text) = value else { return nil }
             if text.isEmpty { return .some(nil) }
-            return Endpoint(text).map { .some($0) }
+            return ServerAddress(text).map { .some($0) }
         }
         note(key, value.map { "\"\($0)\"" } ?? "\"\"")
         return value
     }
 
-    mutating func endpoints(_ key: String, countMax: Int) -> [Endpoint] {
+    mutating func endpoints(_ key: String, countMax: Int) -> [ServerAddress] {
         let allowed = "\(Rule.addresses), \(Rule.count(countMax, of: "of them"))"
         let value = ask(key, default: [], allowed: allowed) { value in
             Self.endpoints(value, countMax: countMax)
@@ -207,11 +211,11 @@ extension SettingReader {
             && text.utf8.allSatisfy { $0 > UInt8(ascii: " ") && $0 != 0x7f }
     }
 
-    static func endpoints(_ value: SettingValue, countMax: Int) -> [Endpoint]? {
+    static func endpoints(_ value: SettingValue, countMax: Int) -> [ServerAddress]? {
         guard case .list(let items) = value, items.count <= countMax else { return nil }
-        var endpoints: [Endpoint] = []
+        var endpoints: [ServerAddress] = []
         for item in items {
-            guard case .string(let text) = item, let endpoint = Endpoint(text),
+            guard case .string(let text) = item, let endpoint = ServerAddress(text),
                 !endpoint.isWildcard, endpoint.port != 0
             else { return nil }
             if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
@@ -219,7 +223,7 @@ extension SettingReader {
         return endpoints
     }
 
-    static func text(_ endpoints: [Endpoint]) -> String {
+    static func text(_ endpoints: [ServerAddress]) -> String {
         "[" + endpoints.map { "\"\($0)\"" }.joined(separator: ", ") + "]"
     }
 }

@@ -10,7 +10,7 @@ struct TLSSettings: Sendable, Equatable {
     }
 
     /// nil: nowhere.
-    var listen: Endpoint?
+    var listen: ServerAddress?
     /// PEM files. Relative paths begin where the node was started.
     var certificate = ""
     var key = ""

@@ -185,7 +185,7 @@ extension Gateway {
         let author = caller?.identity(using: entry.route.protocolName)
         operation.attribute(
             to: author ?? identity(of: request, entry),
-            name: caller?.operatorName ?? (policy.backlog == .orders ? caller?.team : nil))
+            name: caller?.operatorName ?? (policy.room == .orders ? caller?.team : nil))
     }
 
     /// Takes a place in the operation's backlog, and the memory of a wait.
@@ -193,8 +193,8 @@ extension Gateway {
         for operation: Operation, _ policy: Policy, of request: borrowing Request,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) {
-        if let backlog = policy.backlog {
-            batch.places[RequestID(request.ticket.rawValue)] = try context.backlogs[backlog].enter(
+        if let room = policy.room {
+            batch.places[RequestID(request.ticket.rawValue)] = try context.waitingRooms[room].enter(
                 from: request.source, percentMax: loop.sourcePercentMax)
         }
         guard case .query(let query) = operation, query.wait != nil else { return }

@@ -23,7 +23,7 @@ struct GatewayContext: Sendable {
     let audit: AuditLog
     let memory: MemoryBudget
     let large: LargeResponses
-    let backlogs = BacklogRooms()
+    let waitingRooms = WaitingRooms()
     /// The gRPC clients that are to ask another node. gRPC dials its first address again, and moves
     /// on only if that connection fails before the handshake.
     let dismissedClients = RecentRefusals<SourceAddress>()

@@ -27,8 +27,8 @@ struct Policy: Equatable {
     /// Operations that keep clients registered, and those between nodes, are free.
     enum RateClass { case free, limited }
 
-    /// The queue in which the node lets the operation wait; see `BacklogRooms`.
-    enum Backlog { case sets, comparisons, questions, inspections, statuses, orders, eventReaders }
+    /// The queue in which the node lets the operation wait; see `WaitingRooms`.
+    enum Room { case sets, comparisons, questions, inspections, statuses, orders, eventReaders }
 
     enum Access {
         case read
@@ -42,7 +42,7 @@ struct Policy: Equatable {
     private(set) var right: Right
     let rate: RateClass
     let access: Access
-    private(set) var backlog: Backlog?
+    private(set) var room: Room?
     let isAudited: Bool
 
     var isDroppedAfterStall: Bool { access == .write }
@@ -55,19 +55,19 @@ struct Policy: Equatable {
             case .renew: Policy(.nothing, .free, .write)
             case .register: Policy(.writeApps, .limited, .write)
             case .cancel: Policy(.writeApps, .free, .write)
-            case .set: Policy(.writeApps, .limited, .write, backlog: .sets, isAudited: true)
+            case .set: Policy(.writeApps, .limited, .write, room: .sets, isAudited: true)
             case .drain: Policy(.drain, .limited, .write, isAudited: true)
-            case .steer: Policy(.drain, .limited, .write, backlog: .orders, isAudited: true)
+            case .steer: Policy(.drain, .limited, .write, room: .orders, isAudited: true)
             case .orders: Policy(.readAll, .limited, .read)
             case .examine: Policy(.readApps, .limited, .read)
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
             case .drains: Policy(.readAll, .limited, .read)
-            case .status: Policy(.readCatalog, .limited, .read, backlog: .statuses)
-            case .why: Policy(.readEvents, .limited, .read, backlog: .questions)
-            case .events: Policy(.readEvents, .limited, .read, backlog: .eventReaders)
-            case .consumers: Policy(.readConsumers, .limited, .read, backlog: .inspections)
-            case .inspect: Policy(.readEvents, .limited, .read, backlog: .inspections)
+            case .status: Policy(.readCatalog, .limited, .read, room: .statuses)
+            case .why: Policy(.readEvents, .limited, .read, room: .questions)
+            case .events: Policy(.readEvents, .limited, .read, room: .eventReaders)
+            case .consumers: Policy(.readConsumers, .limited, .read, room: .inspections)
+            case .inspect: Policy(.readEvents, .limited, .read, room: .inspections)
             case .exchange: Policy(.node, .free, .replication)
             }
     }
@@ -80,7 +80,7 @@ struct Policy: Equatable {
         case .cancel(let cancellation): if !cancellation.sender.isClient { right = .node }
         case .set(let setting): if !setting.sender.isClient { right = .node }
         case .query(let query): right = Right(query)
-        case .exchange(let exchange, _): backlog = Backlog(exchange)
+        case .exchange(let exchange, _): room = Room(exchange)
         case .orders(let app): if app != nil { right = .readApps }
         case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect, .status,
             .examine:
@@ -89,11 +89,11 @@ struct Policy: Equatable {
     }
 
     private init(
-        _ right: Right, _ rate: RateClass, _ access: Access, backlog: Backlog? = nil,
+        _ right: Right, _ rate: RateClass, _ access: Access, room: Room? = nil,
         isAudited: Bool = false
     ) {
         (self.right, self.rate, self.access) = (right, rate, access)
-        (self.backlog, self.isAudited) = (backlog, isAudited)
+        (self.room, self.isAudited) = (room, isAudited)
     }
 }
 
@@ -108,7 +108,7 @@ extension Policy.Right {
     }
 }
 
-extension Policy.Backlog {
+extension Policy.Room {
     fileprivate init?(_ exchange: Exchange) {
         switch exchange {
         case .changes, .compare, .inquiries, .conclusions: return nil

@@ -66,7 +66,7 @@ final class WaitingRoom: Sendable {
 }
 
 /// The rooms for the operations that wait in a backlog of the node.
-struct BacklogRooms: Sendable {
+struct WaitingRooms: Sendable {
     private let sets = WaitingRoom(for: "set requests")
     private let comparisons = WaitingRoom(for: "comparisons")
     private let questions = WaitingRoom(for: "questions")
@@ -77,8 +77,8 @@ struct BacklogRooms: Sendable {
     private let orders = WaitingRoom(for: "traffic rules")
     private let eventReaders = WaitingRoom(for: "readers of events")
 
-    subscript(backlog: Policy.Backlog) -> WaitingRoom {
-        switch backlog {
+    subscript(room: Policy.Room) -> WaitingRoom {
+        switch room {
         case .sets: sets
         case .comparisons: comparisons
         case .questions: questions

@@ -225,10 +225,10 @@ struct Daemon {
         var advertise = configuration.advertise
         if advertise.port == 0 { advertise.port = listen.port }
         var served = listen
-        var secure: Endpoint?
+        var secure: ServerAddress?
         if let position = configuration.secureListener, var listen = configuration.tls.listen {
             listen.port = group.ports[position]
-            secure = Endpoint(host: advertise.host, port: listen.port)
+            secure = ServerAddress(host: advertise.host, port: listen.port)
             logger.notice("TLS on \(listen)")
             if configuration.tls.isOnly { served = listen }
         }
@@ -254,7 +254,8 @@ struct Daemon {
             + (protocols.messageProtocol.map { $0.listen == nil ? [] : [$0] } ?? [])
         for (served, port) in zip(served, ports.suffix(served.count)) {
             let name = "\(type(of: served))".dropLast("Protocol".count)
-            logger.notice("\(name) on \(Endpoint(host: served.listen?.host ?? "", port: port))")
+            logger.notice(
+                "\(name) on \(ServerAddress(host: served.listen?.host ?? "", port: port))")
         }
     }
 

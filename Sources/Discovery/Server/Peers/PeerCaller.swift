@@ -22,7 +22,7 @@ final class PeerCaller {
     /// The node's settings with the seeds as configured, and the seeds that the node was given.
     private var settings: NodeSettings
     private var seeds: Seeds
-    private let advertise: Endpoint
+    private let advertise: ServerAddress
     /// The `fetch/all` requests under way, and those that wait until one of them ends. One answer
     /// may take an eighth of the memory, and every Go node that is announced is asked.
     private var fetching: Set<UInt64> = []
@@ -70,7 +70,7 @@ final class PeerCaller {
     /// Keeps the addresses of the seeds up to date. To be called about every second.
     func refreshNames() {
         for node in settings.cluster.configured {
-            guard let seed = Endpoint(node.address), seed.isName else { continue }
+            guard let seed = ServerAddress(node.address), seed.isName else { continue }
             names.refresh(seed.host)
         }
         names.forgetUnused()
@@ -117,7 +117,7 @@ final class PeerCaller {
             if fetching.count >= Self.fetchesMax { return waitingFetches.append(request) }
             fetching.insert(request.id)
         }
-        guard let address = Endpoint(request.address) else {
+        guard let address = ServerAddress(request.address) else {
             let reason = "the address \"\(request.address)\" is not a host and a port"
             return answered(request.id, PeerAnswer(outcome: .noAnswer(reason)))
         }
@@ -134,7 +134,7 @@ final class PeerCaller {
     }
 
     /// `hosts`: the IP addresses of a name. The request's time-out begins here.
-    private func send(_ request: PeerRequest, to address: Endpoint, hosts: [String]) {
+    private func send(_ request: PeerRequest, to address: ServerAddress, hosts: [String]) {
         let question = PeerReplyReader.Question(request.content)
         let message = PeerRequestWriter.write(request.content)
         var headers = headers

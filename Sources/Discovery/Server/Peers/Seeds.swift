@@ -16,11 +16,11 @@ struct Seeds: Equatable {
 
     /// `addresses`: the IP literals of a name, as far as they are known. `own`: this node.
     init(
-        _ configured: [ClusterSettings.ConfiguredNode], own: Endpoint, in zone: String,
+        _ configured: [ClusterSettings.ConfiguredNode], own: ServerAddress, in zone: String,
         addresses: (String) -> [String]
     ) {
         for node in configured {
-            guard let seed = Endpoint(node.address) else { continue }
+            guard let seed = ServerAddress(node.address) else { continue }
             if seed.isName, !names.contains(seed.host) { names.append(seed.host) }
             let all = Set(addresses(seed.host)).sorted()
             if node.zone == zone, seed.port == own.port, Self.areOwnMachine(all, own) { continue }
@@ -31,7 +31,7 @@ struct Seeds: Equatable {
                 continue
             }
             for host in hosts.prefix(Self.addressesMax) {
-                let place = Endpoint(host: host, port: seed.port)
+                let place = ServerAddress(host: host, port: seed.port)
                 if place == own { continue }
                 nodes.append(.init(address: place.description, zone: node.zone))
             }
@@ -40,7 +40,7 @@ struct Seeds: Equatable {
 
     /// /etc/hosts often maps the machine's own name to loopback, and Debian's to 127.0.1.1. A node
     /// that listens on its real address would miss itself there.
-    private static func areOwnMachine(_ hosts: [String], _ own: Endpoint) -> Bool {
+    private static func areOwnMachine(_ hosts: [String], _ own: ServerAddress) -> Bool {
         if hosts == ["127.0.1.1"] { return true }
         return IPAddress(own.host)?.isLoopback == false && !hosts.isEmpty
             && hosts.allSatisfy { IPAddress($0)?.isLoopback == true }

@@ -139,7 +139,9 @@ struct Diagnosis {
 
     /// For a bilibili node; other nodes report a refusal themselves.
     private func refusal(of name: String, at address: String, _ pair: String) -> [Problem] {
-        guard !process.refusedSenders.isEmpty, let host = Endpoint(address)?.host else { return [] }
+        guard !process.refusedSenders.isEmpty, let host = ServerAddress(address)?.host else {
+            return []
+        }
         let remedy = "add the address of that bilibili node to cluster.allow"
         guard let peer = IPAddress(host) else {
             let cause = "\(own) refuses the writes of a node, perhaps of \(name)"

@@ -72,7 +72,7 @@ final class LoopDriver: LoopDelegate {
     }
 
     func hostHungUp(_ called: CallAddress) {
-        let address = Endpoint(host: called.host, port: called.port)
+        let address = ServerAddress(host: called.host, port: called.port)
         turn.batch.inputs.append(.peerHungUp(address.description))
     }
 

@@ -24,7 +24,7 @@ extension SideBySideTests {
                 ]
             return try Registered(
                 try #require(RunCommand.parseAsRoot(words) as? RunCommand),
-                try RegistryConnection(try nodes.map { try #require(Endpoint($0)) }),
+                try RegistryConnection(try nodes.map { try #require(ServerAddress($0)) }),
                 renewMilliseconds: renewMilliseconds, callSeconds: callSeconds)
         }
 

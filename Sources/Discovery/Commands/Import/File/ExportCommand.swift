@@ -28,16 +28,16 @@ struct ExportCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect(seconds: HeldInstances.seconds)
-        if let answer = try registry.askIfServed(.status), answer.code == 0,
-            try answer.data(API.Status.self).isFilling
+        if let response = try registry.askIfServed(.status), response.code == 0,
+            try response.data(API.Status.self).isFilling
         {
             CommandOutput.note(
-                "warning: \(answer.node) has just started empty, and may still lack instances")
+                "warning: \(response.node) has just started empty, and may still lack instances")
         }
         // Nodes before 1.3 ignore the format, so their drains and marks are taken out here.
         var drained: [[String]: Int] = [:]
-        if let answer = try registry.askIfServed(.drains), answer.code == 0 {
-            for drain in try answer.data([API.Drain].self) where drain.status > 0 {
+        if let response = try registry.askIfServed(.drains), response.code == 0 {
+            for drain in try response.data([API.Drain].self) where drain.status > 0 {
                 drained[drain.key.names] = drain.status
             }
         }

@@ -67,7 +67,8 @@ struct ImportLine {
     {
         let (before, after) = (old.map(WantedInstance.init), WantedInstance(instance))
         guard let before, before != after else { return (before, after) }
-        guard let answer = try registry.askIfServed(.edit, instance.fields + [("dry_run", "true")])
+        guard
+            let response = try registry.askIfServed(.edit, instance.fields + [("dry_run", "true")])
         else {
             var after = WantedInstance(instance.unmarked(status: nil))
             for kind in Orders.Kind.allCases {
@@ -77,12 +78,12 @@ struct ImportLine {
             return (before, after)
         }
         route = .edit
-        if answer.code == -404 { return (nil, after) }
-        if answer.code == -400 {
-            refusal = answer.message
+        if response.code == -404 { return (nil, after) }
+        if response.code == -400 {
+            refusal = response.message
             return (before, after)
         }
-        let edit = try answer.data(API.Edit.self)
+        let edit = try response.data(API.Edit.self)
         return (WantedInstance(edit.before), WantedInstance(edit.after))
     }
 }

@@ -107,7 +107,7 @@ struct KubernetesImportCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        Termination.begin(onHangUp: Credentials.takeHangUp)
+        Termination.begin(onHangUp: CommandCredentials.takeHangUp)
         let registry = try nodes.connect(isFollowing: true)
         let source = "kubernetes/\(cluster)" + (namespace.map { "/\($0)" } ?? "")
         let naming = PodNaming(

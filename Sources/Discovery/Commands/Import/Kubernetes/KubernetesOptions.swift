@@ -44,10 +44,11 @@ struct KubernetesOptions: ParsableArguments {
         return connected
     }
 
-    private func server() throws(CommandFailure) -> Endpoint {
+    private func server() throws(CommandFailure) -> ServerAddress {
         if let api {
             // Without a scheme the token would travel in the clear by accident.
-            guard api.contains("://"), let server = Endpoint(url: api), !server.isWildcard else {
+            guard api.contains("://"), let server = ServerAddress(url: api), !server.isWildcard
+            else {
                 throw .broken("--api must be an address like https://10.0.0.1:6443")
             }
             return server
@@ -55,7 +56,7 @@ struct KubernetesOptions: ParsableArguments {
         guard let host = Environment["KUBERNETES_SERVICE_HOST"],
             let port = Environment["KUBERNETES_SERVICE_PORT"].flatMap({ UInt16($0) })
         else { throw .broken("not running in a pod: give --api, --api-ca and --api-token-file") }
-        var server = Endpoint(host: host, port: port)
+        var server = ServerAddress(host: host, port: port)
         server.isSecure = true
         return server
     }

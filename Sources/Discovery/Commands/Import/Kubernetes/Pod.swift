@@ -19,7 +19,7 @@ extension WantedInstance {
         var seen = Set<String>()
         func urls(with scheme: (ServicePort) -> String?) -> [String] {
             ends.compactMap { ip, port in
-                scheme(port).map { "\($0)://\(Endpoint(host: "\(ip)", port: port.number))" }
+                scheme(port).map { "\($0)://\(ServerAddress(host: "\(ip)", port: port.number))" }
             }.filter { seen.insert($0).inserted }
         }
         let main = urls { isCompact ? $0.alias ?? $0.scheme : $0.scheme }

@@ -24,11 +24,11 @@ struct ServicePort: Comparable {
         (self.number, name) = (number, port["name"].text)
         isNamedMain =
             main.map { !$0.isEmpty && [port["name"].text, "\(number)"].contains($0) } == true
-        let transport = port["protocol"].textIfAny?.lowercased() ?? "tcp"
-        role = transport == "tcp" ? PortRole(name: name.lowercased()) : .udp
+        let client = port["protocol"].textIfAny?.lowercased() ?? "tcp"
+        role = client == "tcp" ? PortRole(name: name.lowercased()) : .udp
         // As in `kubernetes.io/h2c`.
         let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
-        let candidates = [declared.lowercased(), name.lowercased(), transport]
+        let candidates = [declared.lowercased(), name.lowercased(), client]
         isWeb = candidates.contains(where: Self.webSchemes.contains)
         // The scheme that release 1.2 gave the port.
         let plain = candidates.first(where: Self.isScheme) ?? "tcp"

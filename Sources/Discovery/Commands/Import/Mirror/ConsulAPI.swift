@@ -29,7 +29,7 @@ struct ConsulAPI: Sendable {
     let server: SourceServer
     let datacenter: String
     /// The namespace and the partition of Consul Enterprise, as parameters.
-    let tenancy: Fields
+    let tenancy: NameValuePairs
 
     static let denial = "the token may not read all of its instances"
     /// No machine has this metadata, so the response has only its index.
@@ -47,7 +47,7 @@ struct ConsulAPI: Sendable {
         return first
     }
 
-    func get(_ path: String, _ query: Fields = [], seconds: Int = 30) throws(CommandFailure)
+    func get(_ path: String, _ query: NameValuePairs = [], seconds: Int = 30) throws(CommandFailure)
         -> SourceServer.Response
     {
         let query = FormText.join([("dc", datacenter), ("leader", "")] + tenancy + query)

@@ -18,7 +18,7 @@ struct Mirror {
 
     /// Gives the server the deadline of the command.
     init(_ options: MirrorOptions, reading server: inout SourceServer) throws(CommandFailure) {
-        if options.isFollowing { Termination.begin(onHangUp: Credentials.takeHangUp) }
+        if options.isFollowing { Termination.begin(onHangUp: CommandCredentials.takeHangUp) }
         registry = try options.nodes.connect(isFollowing: options.isFollowing, seconds: 300)
         server.deadline = registry.deadline
         _ = try server.credentials()

@@ -23,7 +23,7 @@ struct SourceOptions: ParsableArguments {
         func variable(_ name: String) -> String? { variables.flatMap { Environment[$0 + name] } }
         let (login, rest) = Self.takeLogin(from: url)
         // Without a scheme, a secret would travel in the clear by accident.
-        guard rest.contains("://"), !url.contains(",http"), let endpoint = Endpoint(url: rest),
+        guard rest.contains("://"), !url.contains(",http"), let endpoint = ServerAddress(url: rest),
             !endpoint.isWildcard
         else {
             let found = url.contains("@") ? "another text" : JSONTree.quoted(url)
@@ -48,7 +48,7 @@ struct SourceOptions: ParsableArguments {
     }
 
     /// The variables that would change what the `consul` command does with this URL.
-    private static func ignoredVariables(at endpoint: Endpoint) -> [(String, reason: String)] {
+    private static func ignoredVariables(at endpoint: ServerAddress) -> [(String, reason: String)] {
         guard endpoint.isSecure else { return [("HTTP_SSL", "only the URL turns TLS on")] }
         return [
             ("CAPATH", "give the CAs in one file, with --ca"),
@@ -56,7 +56,7 @@ struct SourceOptions: ParsableArguments {
         ]
     }
 
-    private func authorities(for endpoint: Endpoint, _ variable: (String) -> String?)
+    private func authorities(for endpoint: ServerAddress, _ variable: (String) -> String?)
         throws(CommandFailure) -> TrustedAuthorities?
     {
         guard endpoint.isSecure else {

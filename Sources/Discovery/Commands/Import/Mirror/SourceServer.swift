@@ -25,7 +25,7 @@ struct SourceServer: Sendable {
 
     /// "Consul" or "Eureka".
     let kind: String
-    let endpoint: Endpoint
+    let endpoint: ServerAddress
     var token: Secret?
     var login: (user: String, password: Secret)?
     /// A certificate for this name is as good as a certificate for the host.
@@ -34,17 +34,17 @@ struct SourceServer: Sendable {
     /// Worth the server's time only for large responses.
     var asksForGzip = false
     private let authorities: TrustedAuthorities?
-    private let transport: Transport
+    private let client: BlockingHTTPClient
     private let pace = RequestPace()
 
     /// Enough for some 200,000 instances in one response.
     private static let bytesMax = 1 << 28
 
-    init(_ kind: String, at endpoint: Endpoint, trusting authorities: TrustedAuthorities?)
+    init(_ kind: String, at endpoint: ServerAddress, trusting authorities: TrustedAuthorities?)
         throws(CommandFailure)
     {
         (self.kind, self.endpoint, self.authorities) = (kind, endpoint, authorities)
-        transport = try Transport(for: [])
+        client = try BlockingHTTPClient(for: [])
     }
 
     /// Repeats a request that the source's rate limit refuses, for up to `seconds`.
@@ -70,7 +70,7 @@ struct SourceServer: Sendable {
         call.headers = [("Accept", "application/json"), ("User-Agent", "discovery-mirror")]
         call.headers += try credentials()
         if asksForGzip { call.compress() }
-        switch transport.send(call) {
+        switch client.send(call) {
         case .failure(let cause): throw failure("\(cause)")
         case .success(let reply):
             if reply.header("Discovery-Source") != nil { throw nodeAsSource }

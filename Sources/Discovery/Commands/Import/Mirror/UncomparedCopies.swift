@@ -28,8 +28,8 @@ struct UncomparedCopies {
         throws(CommandFailure)
     {
         (self.env, self.comparison) = (env, comparison)
-        let answer = try registry.ask(.search, [("env", env)])
-        let listing: API.Listing = try answer.decode(try answer.checked().tree)
+        let response = try registry.ask(.search, [("env", env)])
+        let listing: API.Listing = try response.decode(try response.checked().tree)
         for instance in listing.rows.map(\.instance) {
             guard let source = instance.metadata[Imports.sourceKey],
                 source.hasPrefix(Self.sourcePrefix)

@@ -52,7 +52,7 @@ final class ImportMetrics: Sendable {
 
     /// Starts an event loop, which serves the figures if `--metrics` has given an address.
     func startLoop(at metrics: String?) throws(CommandFailure) -> LoopGroup {
-        let place = metrics.flatMap { Endpoint($0) }
+        let place = metrics.flatMap { ServerAddress($0) }
         if let metrics, place == nil {
             throw .broken(
                 Message.wrong(
@@ -71,7 +71,7 @@ final class ImportMetrics: Sendable {
             }
             if let place {
                 StandardStream.error.write(
-                    line: "metrics on \(Endpoint(host: place.host, port: group.ports[0]))")
+                    line: "metrics on \(ServerAddress(host: place.host, port: group.ports[0]))")
             }
             return group
         } catch {

@@ -19,7 +19,7 @@ struct ImportedInstances: Sendable {
     private static let callSeconds = 5
 
     /// The same instances at one node, without failover.
-    func at(_ node: Endpoint) throws(CommandFailure) -> ImportedInstances {
+    func at(_ node: ServerAddress) throws(CommandFailure) -> ImportedInstances {
         ImportedInstances(registry: try registry.at(node), env: env, source: source)
     }
 
@@ -47,10 +47,10 @@ struct ImportedInstances: Sendable {
             .flatMap { UInt64($0.digest, radix: 16) }
     }
 
-    private func get(_ more: Fields, seconds: Int) throws(CommandFailure) -> API.Imported? {
-        let answer = try registry.ask(
+    private func get(_ more: NameValuePairs, seconds: Int) throws(CommandFailure) -> API.Imported? {
+        let response = try registry.ask(
             .imported, [("env", env), ("source", source)] + more, seconds: seconds)
-        return answer.code == -500 ? nil : try answer.data(API.Imported.self)
+        return response.code == -500 ? nil : try response.data(API.Imported.self)
     }
 
     /// Instances that take traffic go first, so that no app is empty in between. Throws if no node
@@ -110,9 +110,9 @@ struct ImportedInstances: Sendable {
             fields += [("version", instance.version)] + instance.addresses.map { ("addrs", $0) }
         }
         do {
-            let answer = try registry.ask(route, fields, seconds: Self.callSeconds)
-            if [0, -404].contains(answer.code) { return nil }
-            return .init(code: answer.code, message: answer.message)
+            let response = try registry.ask(route, fields, seconds: Self.callSeconds)
+            if [0, -404].contains(response.code) { return nil }
+            return .init(code: response.code, message: response.message)
         } catch {
             // One instance that is too large for a request must not stop the others.
             guard case .refused(let code, let message) = error else { throw error }

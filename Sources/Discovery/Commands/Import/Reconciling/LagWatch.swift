@@ -8,7 +8,7 @@ internal import Synchronization
 /// hangs delays nothing.
 final class LagWatch: Sendable {
     /// A node, and the instances there without failover.
-    typealias Lagging = (node: Endpoint, target: ImportedInstances)
+    typealias Lagging = (node: ServerAddress, target: ImportedInstances)
 
     private struct State {
         var expected: UInt64?
@@ -37,8 +37,9 @@ final class LagWatch: Sendable {
     }
 
     /// A node that is catching up does not show the same wrong digest twice.
-    private func follow(_ node: Endpoint, _ target: ImportedInstances, _ shared: RegistryConnection)
-    {
+    private func follow(
+        _ node: ServerAddress, _ target: ImportedInstances, _ shared: RegistryConnection
+    ) {
         var wrong: UInt64?
         while true {
             sleep(Self.intervalSeconds)

@@ -13,7 +13,7 @@ struct ClusterNode: Sendable {
     let advertised: String
     /// Where a command calls it. Nil if the node is not registered, or not with the command's
     /// scheme: a token that is meant for TLS is never sent without.
-    var address: Endpoint?
+    var address: ServerAddress?
     var responds = false
     /// The longest time for which a write of another node has been waiting for this one.
     var lagMilliseconds: Int64 = 0
@@ -39,18 +39,18 @@ struct ClusterNode: Sendable {
         throws(CommandFailure) -> [ClusterNode]?
     {
         let query = [("env", env), ("appid", app), ("status", "1")]
-        let answer = try registry.ask(.fetch, query, seconds: seconds)
-        if answer.code == -404 { return nil }
-        return try answer.data(API.App.self).instances.map { instance in
+        let response = try registry.ask(.fetch, query, seconds: seconds)
+        if response.code == -404 { return nil }
+        return try response.data(API.App.self).instances.map { instance in
             let plain = instance.addrs.first { $0.hasPrefix("http://") }
-                .flatMap { Endpoint(url: String($0.dropFirst("http://".count))) }
+                .flatMap { ServerAddress(url: String($0.dropFirst("http://".count))) }
             let secure = instance.addrs.first { $0.hasPrefix("https://") }.flatMap {
-                Endpoint(url: $0)
+                ServerAddress(url: $0)
             }
             return ClusterNode(
                 name: instance.key.hostname, zone: instance.key.zone, version: instance.version,
                 advertised: (plain ?? secure)?.description ?? "",
-                address: answer.node.isSecure ? secure : plain)
+                address: response.node.isSecure ? secure : plain)
         }
     }
 

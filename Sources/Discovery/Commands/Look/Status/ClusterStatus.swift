@@ -6,7 +6,7 @@ internal import Synchronization
 /// one time-out together.
 struct ClusterStatus {
     /// `registeredCount`: nil if the node does not say.
-    private typealias Reply = Result<(status: API.Status, registeredCount: Int?), CommandFailure>
+    private typealias Report = Result<(status: API.Status, registeredCount: Int?), CommandFailure>
 
     static let seconds = 3
     private static let nodesAtOnce = 128
@@ -25,7 +25,9 @@ struct ClusterStatus {
         nodes = try ClusterNode.allInAnyEnv(at: registry)
         registeredCount = nodes.count
         if nodes.isEmpty { throw .negative("no nodes are known") }
-        for (index, reply) in Self.ask(nodes, at: registry).enumerated() { take(reply, of: index) }
+        for (index, report) in Self.ask(nodes, at: registry).enumerated() {
+            take(report, of: index)
+        }
         if let count, registeredCount < count {
             let cause = "\(registeredCount) of \(count) nodes are registered"
             problems.append(
@@ -34,9 +36,9 @@ struct ClusterStatus {
         problems = ClusterProblem.merged(problems)
     }
 
-    private mutating func take(_ reply: Reply, of index: Int) {
+    private mutating func take(_ report: Report, of index: Int) {
         let node = nodes[index]
-        switch reply {
+        switch report {
         case .failure(let failure):
             let cause = "\(node.title) does not answer this command (\(failure))"
             let remedy = "check the node and the way to it"
@@ -76,17 +78,17 @@ struct ClusterStatus {
         problems.append(ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
     }
 
-    private static func ask(_ nodes: [ClusterNode], at registry: RegistryConnection) -> [Reply] {
-        let replies = Mutex([Reply](repeating: .failure(.inconclusive("")), count: nodes.count))
+    private static func ask(_ nodes: [ClusterNode], at registry: RegistryConnection) -> [Report] {
+        let replies = Mutex([Report](repeating: .failure(.inconclusive("")), count: nodes.count))
         let waiting = Mutex(Array(nodes.indices))
         let group = DispatchGroup()
         for _ in nodes.prefix(nodesAtOnce) {
             DispatchQueue(label: "discovery.status").async(group: group) {
                 while let index = waiting.withLock({ $0.popLast() }) {
-                    let reply = Reply { () throws(CommandFailure) in
+                    let report = Report { () throws(CommandFailure) in
                         try ask(nodes[index], among: nodes, at: registry)
                     }
-                    replies.withLock { $0[index] = reply }
+                    replies.withLock { $0[index] = report }
                 }
             }
         }
@@ -105,8 +107,8 @@ struct ClusterStatus {
         }
         let registry = try any.at(address)
         let count = try ClusterNode.all(at: registry, seconds: seconds)?.count
-        if let answer = try registry.askIfServed(.status, seconds: seconds) {
-            return (try answer.data(), count)
+        if let response = try registry.askIfServed(.status, seconds: seconds) {
+            return (try response.data(), count)
         }
         var status = API.Status()
         status.problems = try EarlierNode(node: node, registry: registry).problems(among: all)

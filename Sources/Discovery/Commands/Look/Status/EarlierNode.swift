@@ -15,8 +15,8 @@ struct EarlierNode {
                     kind, subject, .critical, blocksRestart: true, "\(subject) \(cause)",
                     remedy: remedy))
         }
-        if let answer = try Self.refusalOfReads(at: registry) {
-            let cause = "refuses reads with \(answer.code): \(answer.message)"
+        if let response = try Self.refusalOfReads(at: registry) {
+            let cause = "refuses reads with \(response.code): \(response.message)"
             add(.notReady, node.title, cause, remedy: "wait for it")
         }
         // Release 1.0 and bilibili nodes list only their own zone.
@@ -55,7 +55,7 @@ struct EarlierNode {
 
     /// Asks for an app that does not exist. Nil if the node serves reads.
     private static func refusalOfReads(at node: RegistryConnection) throws(CommandFailure)
-        -> Answer?
+        -> NodeResponse?
     {
         let (env, app) = (("env", "any"), ("appid", "no.such.app"))
         let fetched = try node.ask(.fetch, [env, app, ("status", "1")], seconds: 3)

@@ -21,10 +21,10 @@ struct NodesCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func carryOut() throws(CommandFailure) {
-        let answer = try nodes.connect().ask(.nodes).checked("no nodes")
-        if format.json { return try format.show(answer.rawData) }
+        let response = try nodes.connect().ask(.nodes).checked("no nodes")
+        if format.json { return try format.show(response.rawData) }
         var table = TextTable("ADDR", "ZONE", "REACHED")
-        for node in try answer.data([API.Node].self) {
+        for node in try response.data([API.Node].self) {
             table.add(node.address, node.zone, node.status == 0 ? "yes" : "no")
         }
         try table.show()

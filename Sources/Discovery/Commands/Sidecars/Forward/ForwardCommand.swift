@@ -44,11 +44,12 @@ struct ForwardCommand: ClientCommand {
     var state: String?
 
     func carryOut() throws(CommandFailure) {
-        guard let place = Endpoint(listen) else {
+        guard let place = ServerAddress(listen) else {
             throw .broken("--listen is \"\(listen)\"; it must be an address like 127.0.0.1:7171")
         }
         let addresses = try nodes.addresses
-        let upstream = Upstream(nodes: addresses, credentials: try Credentials(for: addresses))
+        let upstream = Upstream(
+            nodes: addresses, credentials: try CommandCredentials(for: addresses))
         if upstream.nodes.contains(place) {
             throw .broken("--listen and --server have the same address; name a node in --server")
         }
@@ -58,7 +59,7 @@ struct ForwardCommand: ClientCommand {
         let handles = LoopGroup.makeHandles(count: 1)
         let folder = state.flatMap { Self.folder(at: $0, for: addresses) }
         Termination.begin(
-            onHangUp: Credentials.takeHangUp, beforeEnd: { Self.halt(handles[0], folder) })
+            onHangUp: CommandCredentials.takeHangUp, beforeEnd: { Self.halt(handles[0], folder) })
         do throws(LoopError) {
             let group = try LoopGroup.start(
                 handles,
@@ -67,7 +68,7 @@ struct ForwardCommand: ClientCommand {
                     limits: limits)
             ) { Forwarder($0, to: upstream, isOnLoopback: place.isLoopback, folder: folder) }
             handles[0].perform(with: Forwarder.self) { $0.tick() }
-            let own = Endpoint(host: place.host, port: group.ports[0])
+            let own = ServerAddress(host: place.host, port: group.ports[0])
             StandardStream.error.write(line: "forwarding \(own); Ctrl-C ends it")
             // The signal ends the process.
             group.join()
@@ -77,7 +78,7 @@ struct ForwardCommand: ClientCommand {
     }
 
     /// Without `forward`, no program of the machine reaches the registry. So it starts anyway.
-    private static func folder(at path: String, for nodes: [Endpoint]) -> StateFolder? {
+    private static func folder(at path: String, for nodes: [ServerAddress]) -> StateFolder? {
         do {
             return try StateFolder(path, servers: nodes.map { "\($0)" })
         } catch {

@@ -5,8 +5,8 @@ internal import DiscoveryWire
 
 /// The nodes that a command calls, and how.
 struct Upstream: Sendable {
-    let nodes: [Endpoint]
-    let credentials: Credentials
+    let nodes: [ServerAddress]
+    let credentials: CommandCredentials
 }
 
 /// Connects the `Agent` to the clients, the nodes, the clock and the state folder.
@@ -160,7 +160,7 @@ final class Forwarder: LoopDelegate {
         }
     }
 
-    private func call(_ id: Int, _ request: AgentRequest, at node: Endpoint) {
+    private func call(_ id: Int, _ request: AgentRequest, at node: ServerAddress) {
         let present = upstream.credentials.present
         var call = OutgoingCall(
             request.method, node.path + request.target, at: CallAddress(node, present.authorities),

@@ -9,7 +9,7 @@ internal import Synchronization
 /// costs one of them, and a full disk can still forget. A file's time of modification is that of
 /// the write's arrival, or of the list's last confirmation.
 final class StateFolder: Sendable {
-    typealias ListChange = (key: ListKey, list: RememberedList?, change: ListCache.Change)
+    typealias ListChange = (key: ListKey, list: RememberedList?, change: RememberedLists.Change)
 
     private let path: String
     /// Holds the lock.
@@ -88,7 +88,7 @@ final class StateFolder: Sendable {
         guard file >= 0 else { return nil }
         defer { close(file) }
         var facts = stat()
-        guard unsafe fstat(file, &facts) == 0, facts.st_size <= ListCache.bytesMax else {
+        guard unsafe fstat(file, &facts) == 0, facts.st_size <= RememberedLists.bytesMax else {
             return nil
         }
         var bytes = [UInt8](repeating: 0, count: facts.st_size)

@@ -5,7 +5,7 @@ struct PortWatch {
     static let pauseMilliseconds = 1_000
 
     /// The IP address that has accepted. Resolving a name again could hold up the renewals.
-    var place: Endpoint?
+    var place: ServerAddress?
     private var refusals = 0
     /// Probes before the first register.
     private var earlyCount = 0
@@ -16,7 +16,7 @@ struct PortWatch {
 
     /// Why the program is not registered yet, once for each cause: at once for another program's
     /// port, and after a hundred probes for a closed one.
-    mutating func causeOfDelay(_ state: Probe.State) -> String? {
+    mutating func causeOfDelay(_ state: ProgramPort.State) -> String? {
         if case .foreign = state {
             return exchange(&hasSeenStranger, with: true)
                 ? nil : "is another program's; for a proxy or a daemon, give --shared-port"
@@ -26,7 +26,7 @@ struct PortWatch {
     }
 
     /// A time-out changes nothing: a busy program has a full backlog.
-    mutating func note(_ state: Probe.State) {
+    mutating func note(_ state: ProgramPort.State) {
         switch state {
         case .open: refusals = 0
         case .refused, .foreign: refusals += 1

@@ -59,10 +59,10 @@ struct Post {
     func holders() -> [API.Instance]? {
         let fields = key.filter { $0.0 != "hostname" } + [("status", "3")]
         do throws(CommandFailure) {
-            let answer = try caller.ask(.fetch, fields, seconds: callSeconds)
-            if answer.code == -404 { return [] }
+            let response = try caller.ask(.fetch, fields, seconds: callSeconds)
+            if response.code == -404 { return [] }
             let hostname = key.first { $0.0 == "hostname" }?.1
-            return try answer.data(API.App.self).instances.filter { $0.key.hostname == hostname }
+            return try response.data(API.App.self).instances.filter { $0.key.hostname == hostname }
         } catch {
             return nil
         }
@@ -81,9 +81,9 @@ struct Post {
         var failure = ""
         var code: Int?
         do throws(CommandFailure) {
-            let answer = try caller.ask(route, key + fields, seconds: callSeconds)
-            code = answer.code
-            if route == .renew, code == 0, let held = API.Instance(answer.rawData),
+            let response = try caller.ask(route, key + fields, seconds: callSeconds)
+            code = response.code
+            if route == .renew, code == 0, let held = API.Instance(response.rawData),
                 !owner.owns(held)
             {
                 (isDisplaced, isRegistered) = (true, false)
@@ -91,8 +91,8 @@ struct Post {
                     line: "discovery run: another program has registered under this name; this "
                         + "program is registered again if the other program leaves")
             }
-            if answer.code != 0, answer.code != -404 {
-                failure = "the registry answered \(answer.code): \(answer.message)"
+            if response.code != 0, response.code != -404 {
+                failure = "the registry answered \(response.code): \(response.message)"
             }
         } catch {
             failure = "\(error)"

@@ -16,7 +16,7 @@ final class Registered: Sendable {
     private let key: [(String, String)]
     private let content: [(String, String)]
     /// The address where the program has to listen before it is registered.
-    private let place: Endpoint
+    private let place: ServerAddress
     private let owner: Post.Owner
     private let isPortShared: Bool
     private let isWatching: Bool
@@ -60,7 +60,7 @@ final class Registered: Sendable {
         content =
             [("version", run.version), ("metadata", Pair.json(metadata + [id]))]
             + run.addr.map { ("addrs", $0) }
-        guard let place = run.addr.first.flatMap(Endpoint.init(address:)) else {
+        guard let place = run.addr.first.flatMap(ServerAddress.init(address:)) else {
             throw .broken(
                 Message.wrong(
                     "--addr", "\"\(run.addr.first ?? "")\"",
@@ -139,8 +139,9 @@ final class Registered: Sendable {
         }
     }
 
-    private func state(of place: Endpoint, _ post: inout Post) -> Probe.State {
-        let state = Probe.state(of: place, withinMilliseconds: Registered.probeMilliseconds * 2)
+    private func state(of place: ServerAddress, _ post: inout Post) -> ProgramPort.State {
+        let state = ProgramPort.state(
+            of: place, withinMilliseconds: Registered.probeMilliseconds * 2)
         guard case .open(let address) = state, !isPortShared else { return state }
         return post.listeners.isStrangers(address, port: place.port) ? .foreign : state
     }
@@ -183,7 +184,7 @@ final class Registered: Sendable {
             }
             return Registered.probeMilliseconds
         }
-        if isWatching { post.port.place = Endpoint(host: address, port: place.port) }
+        if isWatching { post.port.place = ServerAddress(host: address, port: place.port) }
         return register(&post)
     }
 

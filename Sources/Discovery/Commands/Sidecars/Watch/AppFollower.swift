@@ -42,17 +42,17 @@ struct AppFollower {
         var news: (lists: JSONMap<API.App>, tree: JSONTree)?
         var outcome = PollPace.Outcome.failure
         do throws(CommandFailure) {
-            let answer = try registry.ask(
+            let response = try registry.ask(
                 .polls, seconds: AppFollower.pollSeconds,
                 hold: isQuick ? AppFollower.quickMilliseconds : nil, fields: { fields(for: $0) })
-            guard answer.code == 0 || answer.code == -304 else {
-                throw .refused(code: answer.code, message: answer.message)
+            guard response.code == 0 || response.code == -304 else {
+                throw .refused(code: response.code, message: response.message)
             }
-            cursor.answered(by: "\(answer.node)", now: .now)
+            cursor.answered(by: "\(response.node)", now: .now)
             if isLost { StandardStream.error.write(line: "the registry answers again") }
             (isLost, hasWorked) = (false, true)
-            let tree = cursor.expand(answer.rawData)
-            let lists: JSONMap<API.App> = try answer.decode(answer.code == 0 ? tree : .null)
+            let tree = cursor.expand(response.rawData)
+            let lists: JSONMap<API.App> = try response.decode(response.code == 0 ? tree : .null)
             if take(lists) { news = (lists, tree) }
             outcome = news == nil ? .noNews : .news
         } catch {
@@ -89,7 +89,7 @@ struct AppFollower {
         apps.reduce(0) { $0 + 90 + 3 * $1.name.utf8.count } < 7_000
     }
 
-    private func fields(for node: Endpoint) -> [(String, String)] {
+    private func fields(for node: ServerAddress) -> [(String, String)] {
         var fields = [("env", env), ("hostname", Machine.current().hostName)]
         for app in apps {
             let latest = cursor.latest(

@@ -14,7 +14,9 @@ struct Template {
             let ends = instance.addrs.filter {
                 $0.lowercased().hasPrefix("\(scheme.lowercased())://")
             }
-            guard let end = ends.lazy.compactMap(Endpoint.init(address:)).first else { return nil }
+            guard let end = ends.lazy.compactMap(ServerAddress.init(address:)).first else {
+                return nil
+            }
             metadata = Dictionary(instance.metadata.entries.map { ($0.name, $0.value) }) { $1 }
             words = [
                 "appid": app, "zone": instance.key.zone, "hostname": instance.key.hostname,

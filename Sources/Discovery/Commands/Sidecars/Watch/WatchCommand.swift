@@ -122,7 +122,7 @@ struct WatchCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(SharedFile.init)
-        Termination.begin(onHangUp: file?.reload ?? Credentials.takeHangUp)
+        Termination.begin(onHangUp: file?.reload ?? CommandCredentials.takeHangUp)
         let registry = try RegistryConnection(try nodes.addresses, isSidecar: true)
         // A template names its apps as they were given.
         let (env, appIDs) =

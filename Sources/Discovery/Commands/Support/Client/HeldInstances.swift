@@ -20,8 +20,8 @@ enum HeldInstances {
     static func of(_ app: API.AppName, at registry: RegistryConnection) throws(CommandFailure)
         -> [API.Instance]
     {
-        if let answer = try registry.askIfServed(.registered, app.fields) {
-            return try answer.data()
+        if let response = try registry.askIfServed(.registered, app.fields) {
+            return try response.data()
         }
         // A drain or a failure is no part of a registration. Before 1.3, no node tells the cause.
         return try registry.listing(app.fields).rows.map { instance, standing in

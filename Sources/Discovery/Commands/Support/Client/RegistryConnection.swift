@@ -3,17 +3,17 @@ internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Synchronization
 
-typealias Fields = [(String, String)]
+typealias NameValuePairs = [(String, String)]
 
 /// Sends the requests of a command to the nodes of a registry, one after the other until one
 /// responds. The caller waits.
 final class RegistryConnection: Sendable {
-    let nodes: [Endpoint]
+    let nodes: [ServerAddress]
     let deadline: Deadline
-    private let transport: Transport
+    private let client: BlockingHTTPClient
     private let isSidecar: Bool
-    private let failover: Mutex<Failover<Endpoint>>
-    private let avoided = Mutex<[Endpoint]>([])
+    private let failover: Mutex<Failover<ServerAddress>>
+    private let avoided = Mutex<[ServerAddress]>([])
     /// Enough for a response about some three million instances.
     private static let replyBytesMax = 1 << 30
     /// Beyond `Route.seconds`, so that `forward` can ask a second node.
@@ -24,31 +24,31 @@ final class RegistryConnection: Sendable {
     /// `isSidecar`: the command acts for a program, as `run` and `watch` do. Nodes then count its
     /// polls as a consumer's, and `forward` stands in for the nodes in an outage.
     init(
-        _ nodes: [Endpoint], until deadline: Deadline = .none, isSidecar: Bool = false,
-        over transport: Transport? = nil
+        _ nodes: [ServerAddress], until deadline: Deadline = .none, isSidecar: Bool = false,
+        over client: BlockingHTTPClient? = nil
     ) throws(CommandFailure) {
         (self.nodes, self.deadline, self.isSidecar) = (nodes, deadline, isSidecar)
-        self.transport = if let transport { transport } else { try Transport(for: nodes) }
+        self.client = if let client { client } else { try BlockingHTTPClient(for: nodes) }
         failover = Mutex(Failover(nodes))
     }
 
     /// One node without failover, which costs no further event loop.
-    func at(_ node: Endpoint) throws(CommandFailure) -> RegistryConnection {
-        try RegistryConnection([node], until: deadline, over: transport)
+    func at(_ node: ServerAddress) throws(CommandFailure) -> RegistryConnection {
+        try RegistryConnection([node], until: deadline, over: client)
     }
 
     /// Asks this one of `nodes` first from now on.
-    func prefer(_ node: Endpoint) {
+    func prefer(_ node: ServerAddress) {
         failover.withLock { $0.order = [node] + $0.order.filter { $0 != node } }
     }
 
     /// An avoided node is asked only if all nodes are avoided.
-    func setAvoided(_ isAvoided: Bool, _ node: Endpoint) {
+    func setAvoided(_ isAvoided: Bool, _ node: ServerAddress) {
         avoided.withLock { $0 = $0.filter { $0 != node } + (isAvoided ? [node] : []) }
         if isAvoided { failover.withLock { $0.moveOn(from: node) } }
     }
 
-    private var candidates: [Endpoint] {
+    private var candidates: [ServerAddress] {
         let (order, avoided) = (failover.withLock { $0.order }, avoided.withLock { $0 })
         let others = order.filter { !avoided.contains($0) }
         return others.isEmpty ? order : others
@@ -56,8 +56,8 @@ final class RegistryConnection: Sendable {
 
     /// Throws if no node responds, but never because of the code in a response. `seconds`: for each
     /// node, instead of the route's time. `hold`: milliseconds after which a poll is to end.
-    func ask(_ route: Route, _ fields: Fields = [], seconds: Int? = nil, hold: Int? = nil)
-        throws(CommandFailure) -> Answer
+    func ask(_ route: Route, _ fields: NameValuePairs = [], seconds: Int? = nil, hold: Int? = nil)
+        throws(CommandFailure) -> NodeResponse
     {
         try ask(route, seconds: seconds, hold: hold) { _ in fields }
     }
@@ -66,21 +66,21 @@ final class RegistryConnection: Sendable {
     /// `hasFallback`: a node that lacks the route ends the search, and stays in use.
     func ask(
         _ route: Route, seconds: Int? = nil, hold: Int?, hasFallback: Bool = false,
-        fields: (Endpoint) -> Fields
+        fields: (ServerAddress) -> NameValuePairs
     )
-        throws(CommandFailure) -> Answer
+        throws(CommandFailure) -> NodeResponse
     {
         var (failures, refusedByHTTP) = ([String](), [CommandFailure]())
-        var refusal: Answer?
+        var refusal: NodeResponse?
         let (asked, seconds) = (candidates, seconds ?? route.seconds + Self.graceSeconds)
         for (index, node) in asked.enumerated() {
             do throws(CommandFailure) {
                 let time = try deadline.share(
                     of: seconds, among: asked.count - index, hold: hold ?? 0)
                 let outcome = call(route, fields(node), at: node, milliseconds: time, hold: hold)
-                let answer = try Answer(outcome, to: route, of: node)
-                if Failover<Endpoint>.isFinal(code: answer.code) { return answer }
-                refusal = answer
+                let response = try NodeResponse(outcome, to: route, of: node)
+                if Failover<ServerAddress>.isFinal(code: response.code) { return response }
+                refusal = response
             } catch {
                 if case .refused(let status, _) = error {
                     if Self.tooLarge.contains(status) || hasFallback && status == 404 {
@@ -99,8 +99,8 @@ final class RegistryConnection: Sendable {
     }
 
     /// Nil if the node that responds lacks the route.
-    func askIfServed(_ route: Route, _ fields: Fields = [], seconds: Int? = nil)
-        throws(CommandFailure) -> Answer?
+    func askIfServed(_ route: Route, _ fields: NameValuePairs = [], seconds: Int? = nil)
+        throws(CommandFailure) -> NodeResponse?
     {
         do throws(CommandFailure) {
             return try ask(route, seconds: seconds, hold: nil, hasFallback: true) { _ in fields }
@@ -110,9 +110,10 @@ final class RegistryConnection: Sendable {
     }
 
     /// The listed instances of the apps in `fields`, whatever their status.
-    func listing(_ fields: Fields) throws(CommandFailure) -> API.Listing {
-        let answer = try ask(.fetchs, fields + [("status", "3"), ("format", "liveness")])
-        return answer.code == -404 ? API.Listing() : try answer.decode(try answer.checked().tree)
+    func listing(_ fields: NameValuePairs) throws(CommandFailure) -> API.Listing {
+        let response = try ask(.fetchs, fields + [("status", "3"), ("format", "liveness")])
+        return response.code == -404
+            ? API.Listing() : try response.decode(try response.checked().tree)
     }
 
     /// The addresses of the reachable bilibili nodes; none if the node does not tell.
@@ -126,11 +127,12 @@ final class RegistryConnection: Sendable {
     }
 
     private func call(
-        _ route: Route, _ fields: Fields, at node: Endpoint, milliseconds: Int, hold: Int?
+        _ route: Route, _ fields: NameValuePairs, at node: ServerAddress, milliseconds: Int,
+        hold: Int?
     ) -> CallOutcome {
         let form = FormText.join(fields)
         let query = route.isPost || form.isEmpty ? "" : "?\(form)"
-        return transport.call(
+        return client.call(
             route.isPost ? .post : .get, route.path + query, at: node, milliseconds: milliseconds,
             bytesMax: Self.replyBytesMax
         ) { call in
@@ -148,7 +150,7 @@ final class RegistryConnection: Sendable {
 
     /// A page of text at the admin port of a node.
     func page(
-        _ path: String, at address: Endpoint, method: Method = .get
+        _ path: String, at address: ServerAddress, method: Method = .get
     ) throws(CommandFailure) -> String {
         let body = try download(path, at: address, method: method, seconds: 3, bytesMax: 1 << 26)
         return String(decoding: body, as: UTF8.self)
@@ -156,10 +158,11 @@ final class RegistryConnection: Sendable {
 
     /// The body of a response at the admin port of a node.
     func download(
-        _ path: String, at address: Endpoint, method: Method = .get, seconds: Int, bytesMax: Int
+        _ path: String, at address: ServerAddress, method: Method = .get, seconds: Int,
+        bytesMax: Int
     ) throws(CommandFailure) -> [UInt8] {
         let time = try deadline.share(of: seconds)
-        switch transport.call(method, path, at: address, milliseconds: time, bytesMax: bytesMax) {
+        switch client.call(method, path, at: address, milliseconds: time, bytesMax: bytesMax) {
         case .failure(let failure):
             throw .inconclusive("\(address): \(failure.explanation(at: address))")
         case .success(let reply) where reply.status == 200: return reply.body

@@ -14,7 +14,7 @@ extension Agent {
     mutating func restore(_ request: AgentRequest, id: Int, arrived: Instant, at now: Instant)
         -> Bool
     {
-        guard let write = Write(request) else { return false }
+        guard let write = ServiceWrite(request) else { return false }
         let time = write.kind == .leaseRegistration ? now : arrived
         writes[id] = DueWrite(id: id, request: request, write: write, arrived: time, isKept: true)
         lastID = max(lastID, id)
@@ -124,7 +124,8 @@ extension Agent {
     /// The response to a heartbeat of a marked instance; nil for any other. At a node, that
     /// heartbeat would renew the record of the program's predecessor, perhaps with another port.
     mutating func responseIfMarked(_ request: AgentRequest, at now: Instant) -> AgentResponse? {
-        guard writes.all.contains(where: \.isMark), let service = Write.service(renewedBy: request),
+        guard writes.all.contains(where: \.isMark),
+            let service = ServiceWrite.service(renewedBy: request),
             let mark = writes.marks(of: service).last
         else { return nil }
         writes[mark.id]?.arrived = now

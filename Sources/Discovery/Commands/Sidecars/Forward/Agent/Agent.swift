@@ -35,7 +35,7 @@ struct Agent {
     private static let holdGrace = 250 * TimeSpan.millisecond
 
     var nodes: Reachability
-    var lists = ListCache()
+    var lists = RememberedLists()
     var writes = DueWrites()
     /// The calls under way.
     var calls: [Int: Call] = [:]

@@ -5,7 +5,7 @@ internal import DiscoveryWire
 struct DueWrite {
     let id: Int
     let request: AgentRequest
-    let write: Write
+    let write: ServiceWrite
     /// For a mark, the time of the last heartbeat.
     var arrived: Instant
     /// Whether the agent has acknowledged the write, and so has to deliver it.
@@ -96,7 +96,7 @@ struct DueWrites {
     }
 
     /// The kept writes of that service or check which later kept writes make needless.
-    func replaced(around write: Write) -> [DueWrite] {
+    func replaced(around write: ServiceWrite) -> [DueWrite] {
         var (later, replaced) = ([DueWrite](), [DueWrite]())
         for due in all.reversed() where due.isKept && due.write.isRelated(to: write) {
             let hasCheckBehind = due.write.kind == .registration && later.last?.write.kind == .check

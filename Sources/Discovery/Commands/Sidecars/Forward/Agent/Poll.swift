@@ -62,16 +62,17 @@ struct Poll {
 
     // MARK: From memory
 
-    func isKnown(to lists: ListCache) -> Bool {
+    func isKnown(to lists: RememberedLists) -> Bool {
         apps.allSatisfy { app in app.key.map { lists[$0] != nil } ?? true }
     }
 
-    func hasNews(in lists: ListCache) -> Bool {
+    func hasNews(in lists: RememberedLists) -> Bool {
         let goesBack = isJoined && apps.contains { $0.key != nil && version($0, lists) < $0.latest }
         return apps.contains { isNews($0, lists) } && !goesBack && (!isJoined || isKnown(to: lists))
     }
 
-    func response(from lists: ListCache, to request: AgentRequest, at now: Instant) -> AgentResponse
+    func response(from lists: RememberedLists, to request: AgentRequest, at now: Instant)
+        -> AgentResponse
     {
         var (members, oldest) = ([Member](), now)
         for app in apps where isJoined || isNews(app, lists) {
@@ -88,12 +89,12 @@ struct Poll {
         return AgentResponse.native(0, data: data).aged(now - oldest)
     }
 
-    private func version(_ app: App, _ lists: ListCache) -> Int64 {
+    private func version(_ app: App, _ lists: RememberedLists) -> Int64 {
         app.key.map { lists[$0]?.version ?? 0 } ?? NodeAddresses.madeUpVersion
     }
 
     /// An empty list is no news: the Go SDK ignores it, and would poll again without a pause.
-    private func isNews(_ app: App, _ lists: ListCache) -> Bool {
+    private func isNews(_ app: App, _ lists: RememberedLists) -> Bool {
         let isEmpty = app.key.map { lists[$0]?.response.isEmptyList ?? true } ?? false
         return !isEmpty && version(app, lists) > app.latest
     }

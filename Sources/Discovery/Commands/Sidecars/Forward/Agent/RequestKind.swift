@@ -10,7 +10,7 @@ enum RequestKind {
     /// Eureka's changes. They only tell whether the list of all apps is up to date.
     case delta(of: ListKey)
     case heartbeat
-    case write(Write)
+    case write(ServiceWrite)
     /// Nothing.
     case other
 
@@ -20,7 +20,7 @@ enum RequestKind {
         } else if Self.isHeartbeat(request) {
             self = request.isOfOperator ? .other : .heartbeat
         } else {
-            self = Write(request).map(Self.write) ?? .other
+            self = ServiceWrite(request).map(Self.write) ?? .other
         }
     }
 

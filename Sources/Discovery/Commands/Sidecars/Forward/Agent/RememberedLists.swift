@@ -10,7 +10,7 @@ struct RememberedList: Sendable {
 }
 
 /// The last list for each key. The agent never edits a list, and never merges a delta into it.
-struct ListCache {
+struct RememberedLists {
     /// What has to be saved of a list. The later case includes the earlier.
     enum Change: Comparable { case age, content }
 

@@ -4,7 +4,7 @@ import Testing
 @testable import DiscoveryServer
 @testable import DiscoveryShared
 
-@Suite struct EndpointTests {
+@Suite struct ServerAddressTests {
     @Test(
         arguments: [
             ("10.0.0.1:7171", "10.0.0.1", 7171, "10.0.0.1:7171"),
@@ -15,8 +15,8 @@ import Testing
             ("localhost:007", "localhost", 7, "localhost:7"),
         ] as [(String, String, UInt16, String)])
     func `an address is read and written`(_ row: (String, String, UInt16, String)) {
-        let endpoint = Endpoint(row.0)
-        #expect(endpoint == Endpoint(host: row.1, port: row.2))
+        let endpoint = ServerAddress(row.0)
+        #expect(endpoint == ServerAddress(host: row.1, port: row.2))
         #expect(endpoint?.description == row.3)
     }
 
@@ -26,7 +26,7 @@ import Testing
         String(repeating: "a", count: 254) + ":1",
     ])
     func `anything else is no address`(_ text: String) {
-        #expect(Endpoint(text) == nil)
+        #expect(ServerAddress(text) == nil)
     }
 
     @Test(arguments: [

@@ -6,7 +6,7 @@ internal import Synchronization
 
 /// The token and the certificates with which a command calls the nodes. Their files are read again
 /// while the command runs, so that a renewal needs no restart.
-final class Credentials: Sendable {
+final class CommandCredentials: Sendable {
     struct Present: Sendable {
         /// Empty: none.
         var token: String
@@ -31,7 +31,7 @@ final class Credentials: Sendable {
 
     private let state: Mutex<State>
 
-    init(for nodes: [Endpoint]) throws(CommandFailure) {
+    init(for nodes: [ServerAddress]) throws(CommandFailure) {
         let isSecure = nodes.contains(where: \.isSecure)
         let texts = isSecure ? Self.certificateTexts : []
         let present = Present(

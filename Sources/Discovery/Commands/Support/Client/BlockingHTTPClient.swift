@@ -5,15 +5,15 @@ internal import Dispatch
 internal import Synchronization
 
 /// Makes the HTTP calls of a command, with its token and certificates. The caller waits.
-final class Transport: Sendable {
-    private let credentials: Credentials
+final class BlockingHTTPClient: Sendable {
+    private let credentials: CommandCredentials
     /// The names by which the user knows the cluster. Any node may show a certificate for them.
     private let names: [String]
     private let group: LoopGroup
 
     /// `nodes`: the addresses that may be called.
-    init(for nodes: [Endpoint]) throws(CommandFailure) {
-        credentials = try Credentials(for: nodes)
+    init(for nodes: [ServerAddress]) throws(CommandFailure) {
+        credentials = try CommandCredentials(for: nodes)
         names = nodes.filter { $0.isSecure && $0.isName }.map(\.host)
         do throws(LoopError) {
             group = try LoopGroup.start(
@@ -31,7 +31,8 @@ final class Transport: Sendable {
 
     /// `adjust` adds headers and a body.
     func call(
-        _ method: Method, _ target: String, at node: Endpoint, milliseconds: Int, bytesMax: Int,
+        _ method: Method, _ target: String, at node: ServerAddress, milliseconds: Int,
+        bytesMax: Int,
         adjust: (inout OutgoingCall) -> Void = { _ in }
     ) -> CallOutcome {
         let present = credentials.present
@@ -60,7 +61,7 @@ final class Transport: Sendable {
 
 extension CallAddress {
     /// The authorities are used only if the endpoint asks for TLS.
-    init(_ endpoint: Endpoint, _ authorities: TrustedAuthorities?, aliases: [String] = []) {
+    init(_ endpoint: ServerAddress, _ authorities: TrustedAuthorities?, aliases: [String] = []) {
         self.init(
             host: endpoint.host, port: endpoint.port,
             authorities: endpoint.isSecure ? authorities : nil, aliases: aliases)
@@ -69,7 +70,7 @@ extension CallAddress {
 
 extension CallFailure {
     /// A port with TLS ends a plain connection without a word.
-    func explanation(at node: Endpoint) -> String {
+    func explanation(at node: ServerAddress) -> String {
         guard self == .closed, !node.isSecure else { return description }
         return "\(self); if the port has TLS, call https://\(node) and set DISCOVERY_CA"
     }

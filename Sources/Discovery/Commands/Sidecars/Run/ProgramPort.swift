@@ -2,7 +2,7 @@ internal import DiscoveryShared
 import Glibc
 
 /// Tries connections. Connecting has a time limit, but resolving a name has none.
-enum Probe {
+enum ProgramPort {
     enum State {
         /// This IP address of the host takes a connection.
         case open(String)
@@ -13,7 +13,7 @@ enum Probe {
         case unknown
     }
 
-    static func state(of place: Endpoint, withinMilliseconds limit: Int) -> State {
+    static func state(of place: ServerAddress, withinMilliseconds limit: Int) -> State {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var found: UnsafeMutablePointer<addrinfo>?

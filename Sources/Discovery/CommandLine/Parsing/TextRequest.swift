@@ -1,5 +1,5 @@
 /// A command line that asks for a text about the program, and runs no command.
-enum Request: Error {
+enum TextRequest: Error {
     case help(showsHidden: Bool)
     case helpAbout([String])
     case version(String)

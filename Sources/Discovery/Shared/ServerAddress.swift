@@ -2,7 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// A host and a port, as written in a configuration: `10.0.0.1:7171`, `[::1]:7171`, `name:7171`.
-package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
+package struct ServerAddress: Sendable, Equatable, CustomStringConvertible {
     /// A name or a numeric address, without brackets. `0.0.0.0` and `::` stand for every address.
     package var host: String
     package var port: UInt16
@@ -50,8 +50,8 @@ package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
         var path = rest[authority.endIndex...]
         while path.last == "/" { path.removeLast() }
         guard path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && !"?#".utf8.contains($0) }),
-            let place = Endpoint(String(authority))
-                ?? scheme.flatMap({ Endpoint("\(authority):\($0.1)") })
+            let place = ServerAddress(String(authority))
+                ?? scheme.flatMap({ ServerAddress("\(authority):\($0.1)") })
         else { return nil }
         self = place
         (isSecure, self.path) = (scheme?.1 == 443, String(path))

@@ -4,7 +4,7 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// The state of a check, as lists show it.
-struct HealthCheck {
+struct ListedCheck {
     static let machineMaintenanceID = MachineRecords.maintenanceID
     static let serviceMaintenancePrefix = "_service_maintenance:"
 
@@ -26,7 +26,7 @@ struct HealthCheck {
     }
 
     /// A check of a machine, under an ID that clients apply to no whole node.
-    var forOneService: HealthCheck {
+    var forOneService: ListedCheck {
         var check = self
         check.id = "machine:" + id
         return check
@@ -34,11 +34,11 @@ struct HealthCheck {
 
     /// Whether clients take a check with this ID for the state of others on its node.
     static func isReserved(_ id: String) -> Bool {
-        id == agent.id || HealthCheck(id: id).isMaintenance
+        id == agent.id || ListedCheck(id: id).isMaintenance
     }
 
     /// Stands for the agent of a machine. There is none that could fail.
-    static let agent = HealthCheck(
+    static let agent = ListedCheck(
         id: "serfHealth", name: "Serf Health Status", output: "Agent alive and reachable")
 
     /// `service`: nil for a check of the machine.
@@ -82,27 +82,27 @@ struct HealthCheck {
     }
 
     /// The checks of a machine record; none for a description.
-    static func all(ofRecord record: Instance) -> [HealthCheck] {
+    static func all(ofRecord record: Instance) -> [ListedCheck] {
         all(of: record, ConsulChecks(of: record), service: nil)
     }
 
     /// One check stands for all those of an instance that another protocol has registered, and for
     /// crash detection.
     static func all(of instance: Instance, _ own: ConsulChecks, service: ConsulEntry.Service?)
-        -> [HealthCheck]
+        -> [ListedCheck]
     {
         let (health, id) = (instance.conditions.health, service?.id ?? "")
         let needsOne = service != nil && (health != nil || !instance.isFromConsul)
         let declared = own.all.isEmpty && needsOne ? [ConsulCheck(id: "service:\(id)")] : own.all
-        var checks = declared.map { HealthCheck($0, health?.narrowed(to: $0.position)) }
+        var checks = declared.map { ListedCheck($0, health?.narrowed(to: $0.position)) }
         checks += own.fixed.map {
-            HealthCheck(
+            ListedCheck(
                 id: $0.id, name: $0.name, state: ConsulCheck.state(named: $0.status) ?? .critical,
                 notes: $0.notes, output: $0.output, isOfMachine: $0.isOfMachine == true)
         }
         if let reason = instance.orders.maintenance {
             checks.append(
-                HealthCheck(
+                ListedCheck(
                     id: serviceMaintenancePrefix + id, name: "Service Maintenance Mode",
                     state: .critical, notes: String(decoding: reason, as: UTF8.self)))
         }
@@ -119,7 +119,7 @@ struct HealthCheck {
     }
 }
 
-extension HealthCheck {
+extension ListedCheck {
     /// `found`: what the node holds against the check.
     fileprivate init(_ check: ConsulCheck, _ found: Health?) {
         self.init(id: check.id, name: check.name ?? "", notes: check.notes ?? "")

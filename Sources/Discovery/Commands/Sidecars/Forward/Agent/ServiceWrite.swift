@@ -5,7 +5,7 @@ internal import DiscoveryHTTP
 internal import DiscoveryWire
 
 /// What a registration or a deregistration is about.
-struct Write {
+struct ServiceWrite {
     enum Kind {
         /// Writes of Consul's API, which many clients never send again.
         case registration, deregistration, check
@@ -121,16 +121,18 @@ struct Write {
 
     // MARK: Order
 
-    func isRelated(to other: Write) -> Bool { isOfService(of: other) || sharesCheck(with: other) }
+    func isRelated(to other: ServiceWrite) -> Bool {
+        isOfService(of: other) || sharesCheck(with: other)
+    }
 
     /// No service waits for a check, which a node can refuse for as long as a partition lasts.
-    func waits(for earlier: Write) -> Bool {
+    func waits(for earlier: ServiceWrite) -> Bool {
         earlier.kind != .check && isOfService(of: earlier) || sharesCheck(with: earlier)
     }
 
     /// No registration replaces a deregistration. A Consul service would inherit the old checks,
     /// and the predecessor of a program with a lease would stay listed.
-    func replaces(_ earlier: Write) -> Bool {
+    func replaces(_ earlier: ServiceWrite) -> Bool {
         switch (kind, earlier.kind) {
         case (.registration, .check), (.check, .check): sharesCheck(with: earlier)
         case (.registration, .registration), (.leaseRegistration, .leaseRegistration),
@@ -140,9 +142,11 @@ struct Write {
         }
     }
 
-    private func isOfService(of other: Write) -> Bool { service != nil && service == other.service }
+    private func isOfService(of other: ServiceWrite) -> Bool {
+        service != nil && service == other.service
+    }
 
-    private func sharesCheck(with other: Write) -> Bool {
+    private func sharesCheck(with other: ServiceWrite) -> Bool {
         checks.contains(where: other.checks.contains)
     }
 }

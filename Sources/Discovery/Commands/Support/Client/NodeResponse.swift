@@ -3,14 +3,14 @@ internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A node's response to a request of the native API.
-struct Answer {
-    let node: Endpoint
+struct NodeResponse {
+    let node: ServerAddress
     let code: Int
     let message: String
     /// The whole body, for `--json`, which keeps what a later release has added.
     let tree: JSONTree
 
-    init(_ outcome: CallOutcome, to route: Route, of node: Endpoint) throws(CommandFailure) {
+    init(_ outcome: CallOutcome, to route: Route, of node: ServerAddress) throws(CommandFailure) {
         let body: [UInt8]
         switch outcome {
         case .failure(let failure): throw .inconclusive(failure.explanation(at: node))
@@ -44,7 +44,7 @@ struct Answer {
 
     /// Throws unless the code is 0. `notFound`: the message for -404.
     @discardableResult
-    func checked(_ notFound: String = "") throws(CommandFailure) -> Answer {
+    func checked(_ notFound: String = "") throws(CommandFailure) -> NodeResponse {
         if code == 0 { return self }
         // Messages name the parameter of the API.
         let message = message.replacing("force=true", with: "--force")
