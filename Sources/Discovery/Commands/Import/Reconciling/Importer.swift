@@ -18,9 +18,6 @@ struct Importer<Source: InstanceSource> {
     var log = ImportLog()
     var backoff = Backoff()
 
-    private static var roundLength: TimeSpan { 5 * TimeSpan.minute }
-    /// How often the node's digest is compared, which finds lost writes and the end of a partition.
-    private static var checkInterval: TimeSpan { 2 * TimeSpan.second }
     private static var backfillTime: TimeSpan { 750 * TimeSpan.millisecond }
 
     private var now: Instant { Clocks.now.monotonic }
@@ -42,6 +39,31 @@ struct Importer<Source: InstanceSource> {
         defer { reconciler.endRound() }
         // The digest has the shorter time-out, so it finds a node that responds.
         reconciler.beginRound(from: try target.digest() == nil ? nil : try target.read())
+        let listDuration = try list()
+        var schedule = RoundSchedule(listDuration: listDuration, at: now)
+        var (heard, news) = (now, SourceNews.nothing)
+        while true {
+            // The list's deregistrations are due before the earliest end of the round. The round
+            // ends only after a turn that began later, so they are sent however long writes take.
+            let turn = now
+            if let time = schedule.takeCountdown(at: turn) {
+                reconciler.countDown(by: time, at: turn) { [source] in source.covers($0) }
+            }
+            if let pause = try write(heard: heard) { schedule.endEarly(at: now + pause) }
+            if news == .needsList || schedule.end <= turn { return }
+            if schedule.nextCheck <= turn {
+                if let lagging = lag.takeLagging() { serve(lagging) }
+                guard try isNodeAsExpected() else { return }
+                schedule.nextCheck = now + RoundSchedule.checkInterval
+                noteProgress()
+            }
+            news = try follow(until: schedule.nextCheck, heard: heard)
+            if news == .heard { heard = now }
+        }
+    }
+
+    /// Gives the reconciler all parts of the source. Returns how long that took.
+    private mutating func list() throws(CommandFailure) -> TimeSpan {
         let began = now
         try source.list(heldApps: reconciler.registeredApps) {
             reconciler.apply($0, at: Clocks.now.monotonic)
@@ -53,44 +75,30 @@ struct Importer<Source: InstanceSource> {
                     + source.adviceOnConflicts
             )
         }
-        // However often the nodes differ, lists take no more than a fifth of the time.
-        let earliestEnd = now + max(Self.checkInterval, 4 * (now - began))
-        var (nextCheck, end) = (earliestEnd, now + Self.roundLength)
-        var (heard, counted) = (now, now)
-        while true {
-            // The list's cancels are due before `earliestEnd`, so a turn that begins later has sent
-            // them. Only such a turn may end the round, however long the writes take.
-            let turn = now
-            if turn - counted >= Self.checkInterval / 2 {
-                // A source that has hung for a while has not been responding.
-                let time = min(turn - exchange(&counted, with: turn), 2 * Self.checkInterval)
-                reconciler.countDown(by: time, at: turn) { [source] in source.covers($0) }
+        return now - began
+    }
+
+    /// Waits for a change of the source, at most until the next check or deregistration is due. If
+    /// the source fails, the changes that it has already reported are still written.
+    private mutating func follow(until nextCheck: Instant, heard: Instant) throws(CommandFailure)
+        -> SourceNews
+    {
+        let due = min(nextCheck, reconciler.nextDue ?? .max)
+        do {
+            return try source.follow(within: min(due - now, RoundSchedule.checkInterval)) {
+                reconciler.apply($0, at: Clocks.now.monotonic)
             }
-            if let retry = try write(heard: heard) { end = min(end, max(earliestEnd, now + retry)) }
-            if end <= turn { return }
-            if nextCheck <= turn {
-                if let lagging = lag.takeLagging() { serve(lagging) }
-                // A node that begins to give lists ends the round too, so that they are compared.
-                let expected = reconciler.knowsRegistry ? reconciler.digest : nil
-                guard try target.digest() == expected else { return }
-                nextCheck = now + Self.checkInterval
-                noteProgress()
-            }
-            let wait = min(min(nextCheck, reconciler.nextDue ?? .max) - now, Self.checkInterval)
-            do {
-                switch try source.follow(
-                    within: wait, { reconciler.apply($0, at: Clocks.now.monotonic) })
-                {
-                case .heard: heard = now
-                case .nothing: break
-                case .needsList: end = turn
-                }
-            } catch {
-                reconciler.finishWatch()
-                _ = try write(heard: heard)
-                throw error
-            }
+        } catch {
+            reconciler.finishWatch()
+            _ = try write(heard: heard)
+            throw error
         }
+    }
+
+    /// False if the node has other instances than were written to it, or has begun to give lists.
+    /// A new round then compares its list with the source.
+    private func isNodeAsExpected() throws(CommandFailure) -> Bool {
+        try target.digest() == (reconciler.knowsRegistry ? reconciler.digest : nil)
     }
 
     /// A node that gives lists gets the next round. One that does not yet must have the instances
@@ -129,6 +137,7 @@ struct Importer<Source: InstanceSource> {
     }
 
     /// Returns after how long a new round is due for refused instances; nil if there are none.
+    /// `heard`: when the source last responded, for the metrics.
     private mutating func write(heard: Instant) throws(CommandFailure) -> TimeSpan? {
         for problem in source.takeProblems() { log.reportOnce(problem) }
         var retry: TimeSpan?
@@ -140,7 +149,7 @@ struct Importer<Source: InstanceSource> {
                 if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
                 guard let refusal else { return }
                 log.reportOnce(Self.text(of: refusal, to: write))
-                let pause = refusal.isTemporary ? Self.checkInterval : TimeSpan.minute
+                let pause = refusal.isTemporary ? RoundSchedule.checkInterval : TimeSpan.minute
                 retry = min(retry ?? .max, pause)
             }
             if writes.isEmpty { writes = reconciler.takeWrites(at: began) }
@@ -158,5 +167,32 @@ struct Importer<Source: InstanceSource> {
     private static func text(of refusal: ImportWrite.Refusal, to write: ImportWrite) -> String {
         let title = refusal.code == -403 ? write.key.app : Source.Claim.title(of: write.key)
         return "\(title): \(refusal.failure)"
+    }
+}
+
+/// The deadlines of a round, from the end of its list.
+private struct RoundSchedule {
+    /// How often the node's digest is compared, which finds lost writes and the end of a partition.
+    static let checkInterval = 2 * TimeSpan.second
+    private static let lengthMax = 5 * TimeSpan.minute
+
+    /// However often the nodes differ, lists take no more than a fifth of the time.
+    private let earliestEnd: Instant
+    private(set) var end: Instant
+    var nextCheck: Instant
+    private var lastCountdown: Instant
+
+    init(listDuration: TimeSpan, at now: Instant) {
+        earliestEnd = now + max(Self.checkInterval, 4 * listDuration)
+        (end, nextCheck, lastCountdown) = (now + Self.lengthMax, earliestEnd, now)
+    }
+
+    mutating func endEarly(at time: Instant) { end = min(end, max(earliestEnd, time)) }
+
+    /// The time to count against the missing instances, at most once a second. A longer gap than
+    /// two checks counts only in part, because a source that hangs has not been responding.
+    mutating func takeCountdown(at now: Instant) -> TimeSpan? {
+        guard now - lastCountdown >= Self.checkInterval / 2 else { return nil }
+        return min(now - exchange(&lastCountdown, with: now), 2 * Self.checkInterval)
     }
 }
