@@ -10,16 +10,17 @@ extension API.AppName {
             self.init(env: try EnvOptions.value(env, at: registry), appid: given)
             return
         }
-        let split = Self(env: parts[0], appid: parts[1])
-        let usual = try EnvOptions.valueIfAny(env, at: registry)
-        let literal = Self(env: usual ?? split.env, appid: given)
-        var isSplit = try !literal.isListed(at: registry)
-        // A repeated deregistration must not go on to another app.
-        if isSplit, let story = try registry.askIfServed(.why, literal.fields), story.code != -403 {
-            isSplit = try story.data(API.Story.self).events.allSatisfy { $0.appid != given }
+        let qualified = Self(env: parts[0], appid: parts[1])
+        let usualEnv = try EnvOptions.valueIfAny(env, at: registry)
+        let literal = Self(env: usualEnv ?? qualified.env, appid: given)
+        if try literal.isKnown(at: registry) {
+            self = literal
+        } else if qualified.env == literal.env {
+            self = qualified
+        } else {
+            // The text before the slash names another env only if that env has the app.
+            self = try qualified.isListed(at: registry) ? qualified : literal
         }
-        if isSplit, literal.env != split.env { isSplit = try split.isListed(at: registry) }
-        self = isSplit ? split : literal
     }
 
     /// The same for several apps, which one request has to cover.
@@ -33,6 +34,16 @@ extension API.AppName {
         }
         guard Set(apps.map(\.env)).count == 1 else { throw .broken("give the apps of one env") }
         return (apps[0].env, apps.map(\.appid))
+    }
+
+    /// Also true for an app that is only left in the events, so that a repeated deregistration does
+    /// not go on to another app.
+    private func isKnown(at registry: RegistryConnection) throws(CommandFailure) -> Bool {
+        if try isListed(at: registry) { return true }
+        guard let story = try registry.askIfServed(.why, fields), story.code != -403 else {
+            return false
+        }
+        return try story.data(API.Story.self).events.contains { $0.appid == appid }
     }
 
     private func isListed(at registry: RegistryConnection) throws(CommandFailure) -> Bool {

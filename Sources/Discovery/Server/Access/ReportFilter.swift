@@ -6,8 +6,9 @@ struct ReportFilter: ResponseEncoder {
     let encoder: AnyEncoder
     /// Nil: every app.
     private let readable: [AppPattern]?
-    /// Nil: an operator, who sees all authors.
-    private let writable: [AppPattern]?
+    /// An operator sees all authors and all clients.
+    private let isOperator: Bool
+    private let writable: [AppPattern]
     /// Nil for `[others]`.
     private let name: String?
     /// See `Caller.isViewer`.
@@ -16,7 +17,7 @@ struct ReportFilter: ResponseEncoder {
     init(encoder: AnyEncoder, for principal: Principals.Principal, isViewer: Bool = false) {
         self.isViewer = isViewer
         (self.encoder, readable) = (encoder, principal.readable)
-        writable = principal.isOperator ? nil : principal.write
+        (isOperator, writable) = (principal.isOperator, principal.isOperator ? [] : principal.write)
         name = principal.isAnonymous ? nil : principal.name
     }
 
@@ -52,20 +53,17 @@ struct ReportFilter: ResponseEncoder {
         return facts
     }
 
-    /// A viewer sees which readable apps call each other. Only an app's team sees its clients.
     private func limited(_ report: ConsumerReport) -> ConsumerReport {
         var report = report
-        if let readable { report.isReadable = { readable.allowsReading($0) } }
-        guard let writable else { return report }
+        report.isReadable = { mayRead($0) }
+        if isOperator { return report }
         if isViewer {
-            let app = report.query.app.packed
-            report.namesClients =
-                report.query.direction == .consumers && writable.contains { $0.matches(app) }
+            // A viewer sees which readable apps call each other, but hosts, addresses and
+            // principals only among the consumers of the viewer's own apps.
+            report.namesClients = report.query.direction == .consumers && mayWrite(report.query.app)
         } else {
-            report.isVisible = { [name] consumer in
-                consumer.client.principal == name
-                    || writable.contains { $0.matches(consumer.app.packed) }
-            }
+            // A team sees its own reads, and the reads of its own apps.
+            report.isVisible = { $0.client.principal == name || mayWrite($0.app) }
         }
         return report
     }
@@ -74,7 +72,7 @@ struct ReportFilter: ResponseEncoder {
     /// the app does not see the author.
     private func redact(_ event: Event, keepsAddress: Bool = false) -> Event? {
         let app = event.app
-        if let app, readable?.allowsReading(app) == false { return nil }
+        if let app, !mayRead(app) { return nil }
         if seesAuthors(of: app) { return event }
         var event = event
         event.author = ClientIdentity(address: keepsAddress ? event.author.address : "")
@@ -82,8 +80,9 @@ struct ReportFilter: ResponseEncoder {
     }
 
     /// `app`: nil for a rule about many apps.
-    private func seesAuthors(of app: AppKey?) -> Bool {
-        guard let writable else { return true }
-        return app.map { app in writable.contains { $0.matches(app.packed) } } ?? false
-    }
+    private func seesAuthors(of app: AppKey?) -> Bool { isOperator || app.map(mayWrite) == true }
+
+    private func mayRead(_ app: AppKey) -> Bool { readable?.allowsReading(app) ?? true }
+
+    private func mayWrite(_ app: AppKey) -> Bool { writable.contains { $0.matches(app.packed) } }
 }

@@ -85,7 +85,8 @@ extension Gateway {
     ) throws(Rejection) -> Admission {
         var operation = consume operation
         let policy = Policy(of: operation)
-        // A route that declares another kind gets around nothing.
+        // The request was screened by the kind that its route declares. If the decoder has made an
+        // operation of another kind, the limits of that kind apply too.
         if operation.kind != entry.route.kind,
             try screening.holdsBack(request, policy, authorizer.peers)
         {
@@ -188,7 +189,7 @@ extension Gateway {
             name: caller?.operatorName ?? (policy.room == .orders ? caller?.team : nil))
     }
 
-    /// Takes a place in the operation's backlog, and the memory of a wait.
+    /// Takes a place in the operation's waiting room, and the memory of a wait.
     private func reserve(
         for operation: Operation, _ policy: Policy, of request: borrowing Request,
         _ entered: inout PendingRequest, _ batch: inout Batch

@@ -5,7 +5,7 @@ internal import DiscoveryWire
 internal import Synchronization
 
 /// The token and the certificates with which a command calls the nodes. Their files are read again
-/// while the command runs, so that a renewal needs no restart.
+/// while the command runs, so that a rotation needs no restart.
 final class CommandCredentials: Sendable {
     struct Present: Sendable {
         /// Empty: none.
@@ -47,7 +47,8 @@ final class CommandCredentials: Sendable {
         }
     }
 
-    /// The hook of a renewal may send SIGHUP. The files are followed without it.
+    /// Ignores SIGHUP. Tools that rotate certificates send it to ask for a reload, and it must not
+    /// end the command. `present` notices the new files by itself.
     static let takeHangUp: @Sendable () -> Void = {}
 
     private static func look(_ state: inout State) {
