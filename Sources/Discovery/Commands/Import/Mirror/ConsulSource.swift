@@ -1,8 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
-internal import Dispatch
-internal import Synchronization
 
 /// The services of a Consul. Consul does not always say which service has changed, so a sweep asks
 /// each service for its index, and reads those whose index is new. The services that the
@@ -172,26 +170,11 @@ struct ConsulSource: MirrorSource {
 
     /// The services that have changed.
     private func read(_ names: [String]) throws(CommandFailure) -> [String: Listing] {
-        let state = Mutex(
-            (waiting: names, read: [String: Listing](), failure: CommandFailure?.none))
-        let group = DispatchGroup()
-        for _ in 0..<min(names.count, Self.readsAtOnce) {
-            DispatchQueue(label: "discovery.mirror").async(group: group) {
-                [api, rules, services, urgent] in
-                do throws(CommandFailure) {
-                    while let name = state.withLock({ $0.waiting.popLast() }) {
-                        let listing = try api.read(
-                            name, after: services[name], isSuspect: urgent.contains(name), rules)
-                        state.withLock { $0.read[name] = listing }
-                    }
-                } catch {
-                    state.withLock { ($0.waiting, $0.failure) = ([], error) }
-                }
-            }
+        let (read, failure) = sideBySide(names, threadsMax: Self.readsAtOnce) {
+            [api, rules, services, urgent] name throws(CommandFailure) in
+            try api.read(name, after: services[name], isSuspect: urgent.contains(name), rules)
         }
-        group.wait()
-        let (_, read, failure) = state.withLock { $0 }
         if let failure { throw failure }
-        return read
+        return Dictionary(read) { $1 }.compactMapValues(\.self)
     }
 }

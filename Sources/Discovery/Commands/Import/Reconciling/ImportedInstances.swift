@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
-internal import Dispatch
 internal import Synchronization
 
 /// The instances of one importer at the nodes.
@@ -64,29 +63,15 @@ struct ImportedInstances: Sendable {
     private func writeAtOnce(_ writes: [ImportWrite], _ note: (Written) -> Void)
         throws(CommandFailure)
     {
-        let state = Mutex((waiting: writes, written: [Written](), failure: CommandFailure?.none))
         // An ACL refuses all instances of an app alike, and they must not hold up the others.
         let forbidden = Mutex<[String: ImportWrite.Refusal]>([:])
-        let group = DispatchGroup()
-        for _ in 0..<min(writes.count, Self.writesAtOnce) {
-            // The global queue would run only as many blocked calls as there are cores.
-            DispatchQueue(label: "discovery.import").async(group: group) {
-                do throws(CommandFailure) {
-                    while let write = state.withLock({ $0.waiting.popLast() }) {
-                        var refusal = forbidden.withLock { $0[write.key.app] }
-                        if refusal == nil { refusal = try send(write) }
-                        if refusal?.code == -403 {
-                            forbidden.withLock { $0[write.key.app] = refusal }
-                        }
-                        state.withLock { $0.written.append((write, refusal)) }
-                    }
-                } catch {
-                    state.withLock { ($0.waiting, $0.failure) = ([], error) }
-                }
-            }
+        let (written, failure) = sideBySide(writes, threadsMax: Self.writesAtOnce) {
+            write throws(CommandFailure) -> ImportWrite.Refusal? in
+            if let refusal = forbidden.withLock({ $0[write.key.app] }) { return refusal }
+            let refusal = try send(write)
+            if refusal?.code == -403 { forbidden.withLock { $0[write.key.app] = refusal } }
+            return refusal
         }
-        group.wait()
-        let (_, written, failure) = state.withLock { $0 }
         for answered in written { note(answered) }
         if let failure { throw failure }
     }

@@ -1,6 +1,4 @@
 internal import DiscoveryWire
-internal import Dispatch
-internal import Synchronization
 
 /// What all nodes of a cluster say of themselves. They are asked side by side, so dead nodes cost
 /// one time-out together.
@@ -79,21 +77,10 @@ struct ClusterStatus {
     }
 
     private static func ask(_ nodes: [ClusterNode], at registry: RegistryConnection) -> [Report] {
-        let replies = Mutex([Report](repeating: .failure(.inconclusive("")), count: nodes.count))
-        let waiting = Mutex(Array(nodes.indices))
-        let group = DispatchGroup()
-        for _ in nodes.prefix(nodesAtOnce) {
-            DispatchQueue(label: "discovery.status").async(group: group) {
-                while let index = waiting.withLock({ $0.popLast() }) {
-                    let report = Report { () throws(CommandFailure) in
-                        try ask(nodes[index], among: nodes, at: registry)
-                    }
-                    replies.withLock { $0[index] = report }
-                }
+        sideBySide(Array(nodes.indices), threadsMax: nodesAtOnce) { index in
+            Report { () throws(CommandFailure) in try ask(nodes[index], among: nodes, at: registry)
             }
-        }
-        group.wait()
-        return replies.withLock { $0 }
+        }.done.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
     private static func ask(
