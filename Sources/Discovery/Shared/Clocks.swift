@@ -18,6 +18,11 @@ package enum Clocks {
         Int64(clamping: nanoseconds(CLOCK_THREAD_CPUTIME_ID))
     }
 
+    /// Blocks the thread, for at most an hour. A time of zero or less returns at once.
+    package static func sleep(for time: TimeSpan) {
+        if time > .zero { usleep(UInt32(min(time, .hour).nanoseconds / 1_000)) }
+    }
+
     private static func nanoseconds(_ clock: clockid_t) -> UInt64 {
         var time = timespec()
         unsafe clock_gettime(clock, &time)

@@ -6,14 +6,20 @@ package enum GoDuration {
 
     /// Nil for any other text. Too long a duration is `Int64.max`.
     package static func nanoseconds(_ text: String) -> Int64? {
-        var (rest, sum) = (text.dropFirst(text.hasPrefix("+") ? 1 : 0), 0.0)
-        if rest == "0" { return 0 }
+        let total = sum(of: text.dropFirst(text.hasPrefix("+") ? 1 : 0), units: units)
+        return total.map { $0 < 1e18 ? Int64($0) : .max }
+    }
+
+    /// Adds up a text like `1h1.5m`, with the given value of each unit. Only `0` needs no unit.
+    package static func sum(of text: Substring, units: [Substring: Double]) -> Double? {
+        if text == "0" { return 0 }
+        var (rest, sum) = (text, 0.0)
         repeat {
             let number = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
             let unit = rest[number.endIndex...].prefix { !$0.isNumber && $0 != "." }
             guard let count = Double(number), let scale = units[unit] else { return nil }
             (sum, rest) = (sum + count * scale, rest[unit.endIndex...])
         } while !rest.isEmpty
-        return sum < 1e18 ? Int64(sum) : .max
+        return sum
     }
 }

@@ -1,4 +1,5 @@
 internal import DiscoveryCommandLine
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
@@ -56,7 +57,7 @@ struct TopCommand: ClientCommand {
         let isLive = !once && !format.json && isatty(STDOUT_FILENO) == 1
         var before = look(addresses, caller)
         while true {
-            Self.sleep(once ? 1_000 : interval.milliseconds)
+            Clocks.sleep(for: once ? .second : interval.milliseconds * TimeSpan.millisecond)
             let now = look(addresses, caller)
             let view = TopView(before: before, now: now)
             let text = format.json ? view.tree.json : view.lines.joined(separator: "\n")
@@ -67,11 +68,6 @@ struct TopCommand: ClientCommand {
             }
             before = now
         }
-    }
-
-    private static func sleep(_ milliseconds: Int) {
-        Glibc.sleep(UInt32(milliseconds / 1000))
-        usleep(UInt32(milliseconds % 1000) * 1000)
     }
 
     private func look(_ addresses: [ServerAddress], _ caller: RegistryConnection) -> [TopView.Look]

@@ -1,5 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
+internal import DiscoveryShared
 import Glibc
 
 /// A length of time on the command line: `500ms`, `1.5m`, `1d12h`.
@@ -14,15 +15,9 @@ struct TimeArgument: ExpressibleByArgument {
     init(milliseconds: Int) { self.milliseconds = milliseconds }
 
     init?(argument: String) {
-        var (rest, total) = (argument == "0" ? "0s" : argument[...], 0.0)
-        repeat {
-            let number = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
-            let unit = rest[number.endIndex...].prefix(while: \.isLetter)
-            guard let count = Double(number), let scale = Self.units[unit] else { return nil }
-            total += count * scale
-            rest = rest[unit.endIndex...]
-        } while !rest.isEmpty
-        guard let whole = Int(exactly: total.rounded()) else { return nil }
+        guard let total = GoDuration.sum(of: argument[...], units: Self.units),
+            let whole = Int(exactly: total.rounded())
+        else { return nil }
         milliseconds = whole
     }
 

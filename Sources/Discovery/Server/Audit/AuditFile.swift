@@ -53,18 +53,10 @@ final class AuditFile: Sendable {
         let file = unsafe Glibc.open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o640)
         if file < 0 { return TextFileError.lastOfSystem.description }
         defer { close(file) }
-        var rest = lines
-        while !rest.isEmpty {
-            // A short write sets no error, so the next one has to name the cause.
-            let count = unsafe Glibc.write(file, rest, rest.count)
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else {
-                let (problem, written) = (TextFileError.lastOfSystem, lines.count - rest.count)
-                if written > 0 { ftruncate(file, lseek(file, 0, SEEK_END) - written) }
-                return problem.description
-            }
-            rest.removeFirst(count)
-        }
-        return nil
+        let written = lines.count - writeAll(lines[...], to: file).count
+        if written == lines.count { return nil }
+        let problem = TextFileError.lastOfSystem
+        if written > 0 { ftruncate(file, lseek(file, 0, SEEK_END) - written) }
+        return problem.description
     }
 }

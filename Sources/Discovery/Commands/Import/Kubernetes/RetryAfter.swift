@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryShared
-import Glibc
 internal import Synchronization
 
 /// When the API server may be called again, by its last header `Retry-After`.
@@ -15,8 +14,5 @@ final class RetryAfter: Sendable {
         end.withLock { $0 = time }
     }
 
-    func wait() {
-        let rest = end.withLock { $0 } - Clocks.now.monotonic
-        if rest > .zero { usleep(UInt32(rest.nanoseconds / 1_000)) }
-    }
+    func wait() { Clocks.sleep(for: end.withLock { $0 } - Clocks.now.monotonic) }
 }

@@ -2,7 +2,6 @@ internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
-import Glibc
 internal import Synchronization
 
 /// Two blocking queries, however many services there are. The list of checks tells which service
@@ -77,11 +76,11 @@ final class ConsulWatch: Sendable {
                     needsSweep: index == 0 || (path == Self.catalog && new != index))
                 index = new
                 let pause = Self.pause + 2 * (Clocks.now.monotonic - began)
-                usleep(UInt32(min(pause, .minute) / .millisecond * 1_000))
+                Clocks.sleep(for: min(pause, .minute))
             } catch {
                 index = 0
                 note { $0.failure = error }
-                sleep(1)
+                Clocks.sleep(for: .second)
             }
         }
     }

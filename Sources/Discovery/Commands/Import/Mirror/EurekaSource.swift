@@ -2,7 +2,6 @@ internal import DiscoveryCore
 internal import DiscoveryEureka
 internal import DiscoveryShared
 internal import DiscoveryWire
-import Glibc
 
 /// The apps of a Eureka. The instances always come from the whole list. The delta tells when to
 /// read that list, and which instances were removed: a restarted server lacks them without a trace.
@@ -61,7 +60,7 @@ struct EurekaSource: MirrorSource {
     mutating func follow(within time: TimeSpan, _ take: (Part) -> Void) throws(CommandFailure)
         -> SourceNews
     {
-        usleep(UInt32(max(.zero, min(time, nextRead - now)) / .millisecond * 1_000))
+        Clocks.sleep(for: min(time, nextRead - now))
         if now < nextRead { return .nothing }
         if let part = try read(needsList: false) { take(part) }
         return .heard

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryShared
-import Glibc
 internal import Synchronization
 
 /// Spaces the requests of all threads to a source that limits their rate. The source's own clients
@@ -33,7 +32,7 @@ final class RequestPace: Sendable {
             state.nextTurn = turn + state.gap
             return turn
         }
-        if turn > now { usleep(UInt32((turn - now).nanoseconds / 1_000)) }
+        Clocks.sleep(for: turn - now)
         return now
     }
 

@@ -153,12 +153,7 @@ final class StateFolder: Sendable {
         let flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC
         let file = unsafe openat(descriptor, aside, flags, 0o600)
         guard file >= 0 else { return false }
-        var rest = content.bytes[...]
-        while !rest.isEmpty {
-            let count = unsafe rest.withUnsafeBytes { unsafe write(file, $0.baseAddress, $0.count) }
-            if count <= 0 { break }
-            rest = rest.dropFirst(count)
-        }
+        let rest = writeAll(content.bytes[...], to: file)
         if let modified, rest.isEmpty { unsafe futimens(file, [modified, modified]) }
         let isDone =
             unsafe rest.isEmpty && fsync(file) == 0

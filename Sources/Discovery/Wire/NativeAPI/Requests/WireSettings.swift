@@ -39,8 +39,8 @@ package enum InstancesShape: Hashable, Sendable {
 
 package struct WireSettings: Sendable, Equatable {
     package var limits = WireLimits()
-    /// How long a poll is held without a header that shortens it, nanoseconds.
-    package var pollHold = 30 * TimeSpan.second
+    /// How long a poll is held without a header that shortens it.
+    package var pollHold = NodeSettings().pollHold
 
     package init() {}
 }
