@@ -38,21 +38,19 @@ struct ImportLine {
             let all = try HeldInstances.of(
                 API.AppName(env: key.env, appid: key.appid), at: registry)
             let held = Dictionary(all.map { ($0.key.names, $0) }) { $1 }
-            var (before, wanted) = ([ImportKey: WantedInstance](), [Int: WantedInstance]())
+            var before: [ImportKey: WantedInstance] = [:]
+            var after = before
             for index in indices {
                 let line = lines[index]
                 let forms = try lines[index].forms(
                     beside: held[line.instance.key.names], at: registry)
-                (before[line.key], wanted[index]) = (forms.before, forms.after)
+                // Of several lines for one instance, the first counts.
+                (before[line.key], after[line.key]) = (forms.before, after[line.key] ?? forms.after)
             }
-            // A file removes nothing, so the reconciler gets only what the file names.
-            var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false)
-            reconciler.beginRound(from: before)
-            let members = indices.compactMap { index in wanted[index].map { (lines[index].key, $0) }
+            for index in indices {
+                let key = lines[index].key
+                lines[index].change = InstanceChange(from: before[key], to: after[key])
             }
-            reconciler.apply(SourcePart(name: "", members: members), at: Instant(0))
-            let differences = reconciler.differences
-            for index in indices { lines[index].change = differences[lines[index].key] }
         }
     }
 

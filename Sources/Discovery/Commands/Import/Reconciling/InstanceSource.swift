@@ -12,7 +12,7 @@ protocol InstanceClaim {
     static func title(of key: ImportKey) -> String
 }
 
-/// What a source reads at once, such as an EndpointSlice, a service or a file. A part replaces the
+/// What a source reads at once, such as an EndpointSlice or a service. A part replaces the
 /// earlier part with its name.
 struct SourcePart<Claim: InstanceClaim> {
     let name: String
