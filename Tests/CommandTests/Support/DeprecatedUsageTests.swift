@@ -21,9 +21,9 @@ import Testing
     {
         let warning = "--version \(value) is deprecated; use --app-version \(value)"
         let register = try parse("register a \(flag) --addr http://h:1", as: RegisterCommand.self)
-        #expect(register.command.version == value && register.warnings == [warning])
+        #expect(register.command.registration.version == value && register.warnings == [warning])
         let run = try parse("\(Self.run) \(flag) -- ls", as: RunCommand.self)
-        #expect(run.command.version == value && run.warnings == [warning])
+        #expect(run.command.registration.version == value && run.warnings == [warning])
     }
 
     @Test func `bare numbers keep the units that they had`() throws {
@@ -49,7 +49,7 @@ import Testing
         let program = "ls --drain 7 --version 2 --grace 1s -- --drain=8"
         let run = try parse("\(Self.run) --drain 500 -- \(program)", as: RunCommand.self)
         #expect(run.command.program == words(program))
-        #expect(run.command.grace.milliseconds == 500 && run.command.version.isEmpty)
+        #expect(run.command.grace.milliseconds == 500 && run.command.registration.version.isEmpty)
         #expect(run.warnings.count == 1)
     }
 

@@ -37,18 +37,7 @@ struct RegisterCommand: ClientCommand {
     @Option(help: "Status of the instance: up takes traffic, waiting does not.")
     var status = StatusArgument.up
 
-    @Option(
-        name: .customLong("app-version"),
-        help: ArgumentHelp("Version of the program. Default: none.", valueName: "text"))
-    var version = ""
-
-    @Option(
-        help: ArgumentHelp(
-            "Metadata, like weight=20. Repeat the flag for each key. Default: none.",
-            valueName: "key=value"))
-    var meta: [Pair] = []
-
-    @OptionGroup var declarations: DeclarationOptions
+    @OptionGroup var registration: RegistrationOptions
 
     @Flag(help: "Keep the instance without renewals, until it is deregistered.")
     var permanent = false
@@ -67,18 +56,18 @@ struct RegisterCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     func validate() throws {
-        try Pair.check(meta)
+        try Pair.check(registration.meta)
         try instance.checkNewName()
-        if permanent, declarations.lease != nil {
+        if permanent, registration.lease != nil {
             throw ValidationError("Give either --permanent or --lease.")
         }
-        if removeAfter != nil, !permanent || declarations.check.isEmpty {
+        if removeAfter != nil, !permanent || registration.check.isEmpty {
             throw ValidationError("--remove-after needs --permanent and --check.")
         }
     }
 
     func carryOut() throws(CommandFailure) {
-        var given = meta
+        var given: [Pair] = []
         if permanent {
             given.append(Pair(key: Declarations.leaseKey, value: Declarations.permanent))
         }
@@ -86,13 +75,16 @@ struct RegisterCommand: ClientCommand {
             given.append(
                 Pair(key: Declarations.removeAfterKey, value: TimeArgument.forNodes(removeAfter)))
         }
-        let meta = try declarations.declare(given, addresses: addr).metadata
+        let meta = try registration.declare(given, addresses: addr).metadata
         if addr.contains(where: { !$0.contains("://") }) {
             DeprecatedUsage.warn(Aliases.addressWithoutScheme)
         }
         let registry = try nodes.connect()
         let key = try instance.key(at: registry)
-        let own = [("status", status.value), ("version", version), ("metadata", Pair.json(meta))]
+        let own = [
+            ("status", status.value), ("version", registration.version),
+            ("metadata", Pair.json(meta)),
+        ]
         let response = try registry.ask(.register, key.fields + own + addr.map { ("addrs", $0) })
         try format.confirm(try response.checked(), "registered \(key.title)")
     }

@@ -54,11 +54,11 @@ final class Registered: Sendable {
             if case .broken = error { throw error }
             key = []
         }
-        let (metadata, declared) = try run.declarations.declare(run.meta, addresses: run.addr)
+        let (metadata, declared) = try run.registration.declare(addresses: run.addr)
         owner = Post.Owner(addresses: run.addr)
         let id = Pair(key: Post.Owner.key, value: owner.id)
         content =
-            [("version", run.version), ("metadata", Pair.json(metadata + [id]))]
+            [("version", run.registration.version), ("metadata", Pair.json(metadata + [id]))]
             + run.addr.map { ("addrs", $0) }
         guard let place = run.addr.first.flatMap(ServerAddress.init(address:)) else {
             throw .broken(

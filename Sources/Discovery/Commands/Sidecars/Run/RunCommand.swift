@@ -42,18 +42,7 @@ struct RunCommand: ClientCommand {
             """, valueName: "http://host:port"))
     var addr: [String]
 
-    @Option(
-        name: .customLong("app-version"),
-        help: ArgumentHelp("Version of the program. Default: none.", valueName: "text"))
-    var version = ""
-
-    @Option(
-        help: ArgumentHelp(
-            "Metadata, like weight=20. Repeat the flag for each key. Default: none.",
-            valueName: "key=value"))
-    var meta: [Pair] = []
-
-    @OptionGroup var declarations: DeclarationOptions
+    @OptionGroup var registration: RegistrationOptions
 
     @Flag(help: "Connect to the program's port every second.")
     var watch = true
@@ -77,7 +66,7 @@ struct RunCommand: ClientCommand {
 
     func validate() throws {
         if program.isEmpty { throw ValidationError("Give the program to run after --.") }
-        try Pair.check(meta)
+        try Pair.check(registration.meta)
         try instance.checkNewName()
         try grace.check("--grace", in: 0...600_000)
     }

@@ -2,8 +2,19 @@ internal import DiscoveryCommandLine
 internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// The flags for checks and for a lease, which become metadata.
-struct DeclarationOptions: ParsableArguments {
+/// The flags that `register` and `run` share. Checks and the lease become metadata.
+struct RegistrationOptions: ParsableArguments {
+    @Option(
+        name: .customLong("app-version"),
+        help: ArgumentHelp("Version of the program. Default: none.", valueName: "text"))
+    var version = ""
+
+    @Option(
+        help: ArgumentHelp(
+            "Metadata, like weight=20. Repeat the flag for each key. Default: none.",
+            valueName: "key=value"))
+    var meta: [Pair] = []
+
     @Option(
         help: ArgumentHelp(
             """
@@ -36,15 +47,16 @@ struct DeclarationOptions: ParsableArguments {
         }
     }
 
-    /// `metadata` with these flags, and what it declares. Throws if a node would refuse it.
+    /// The metadata of these flags and of `extra`, and the checks and lease that it declares. Throws
+    /// if a node would refuse it.
     func declare(
-        _ metadata: [Pair], addresses: [String]
+        _ extra: [Pair] = [], addresses: [String]
     ) throws(CommandFailure) -> (metadata: [Pair], declared: Declarations) {
         if let address = addresses.first(where: Self.isMistyped) {
             let allowed = "an address like \"http://10.0.0.1:8080\""
             throw .broken(Message.wrong("--addr", "\"\(address)\"", mustBe: allowed))
         }
-        var pairs = metadata
+        var pairs = meta + extra
         if let lease {
             pairs.append(Pair(key: Declarations.leaseKey, value: TimeArgument.forNodes(lease)))
         }
