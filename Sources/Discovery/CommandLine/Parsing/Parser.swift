@@ -5,8 +5,8 @@ struct Parser {
     let node: CommandNode
     let warn: (String) -> Void
 
-    /// Throws a `TextRequest` if the words ask for a text instead, and a `ValidationError` if they are
-    /// wrong.
+    /// Throws a `TextRequest` if the words ask for a text instead, and a `ValidationError` if they
+    /// are wrong.
     func parse(_ arguments: ArraySlice<String>) throws -> any ParsableCommand {
         if let shell = try CompletionShell.requested(in: arguments) {
             throw TextRequest.completions(shell)

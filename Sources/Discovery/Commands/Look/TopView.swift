@@ -6,7 +6,7 @@ struct TopView {
         let address: String
         /// Monotonic nanoseconds.
         let at: UInt64
-        /// Nil if the node did not answer. `failure` says why.
+        /// Nil if the node did not respond. `failure` says why.
         let samples: MetricSamples?
         let failure: String
     }

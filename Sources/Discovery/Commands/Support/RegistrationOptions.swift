@@ -47,8 +47,8 @@ struct RegistrationOptions: ParsableArguments {
         }
     }
 
-    /// The metadata of these flags and of `extra`, and the checks and lease that it declares. Throws
-    /// if a node would refuse it.
+    /// The metadata of these flags and of `extra`, and the checks and lease that it declares.
+    /// Throws if a node would refuse it.
     func declare(
         _ extra: [Pair] = [], addresses: [String]
     ) throws(CommandFailure) -> (metadata: [Pair], declared: Declarations) {

@@ -3,8 +3,8 @@ internal import DiscoveryHTTP
 internal import DiscoveryWire
 internal import Synchronization
 
-/// Finds clients that ask too much, so that they wait and not the others. One for each loop; the
-/// loop writes, and the admin page `/clients` reads.
+/// Limits the requests per second of each client address, so that a busy client delays only itself.
+/// Each loop has its own limiter, which the admin page `/clients` also reads.
 final class RateLimiter: Sendable {
     struct Client: Sendable {
         let source: SourceAddress

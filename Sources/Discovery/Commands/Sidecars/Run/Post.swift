@@ -75,7 +75,7 @@ struct Post {
             && send(route, fields) == 0
     }
 
-    /// The code of the answer, or nil if no node answers.
+    /// The code of the response, or nil if no node responds.
     mutating func send(_ route: Route, _ fields: [(String, String)] = []) -> Int? {
         if route == .register { (mayBeRegistered, isDisplaced) = (true, false) }
         var failure = ""

@@ -22,8 +22,8 @@ final class Registered: Sendable {
     private let isWatching: Bool
     private let caller: RegistryConnection
     private let renewMilliseconds: Int
-    /// How long one node has for an answer before the next is asked. A node lets a request wait for
-    /// a second if others at the same address ask too much.
+    /// How long one node has for a response before the next is asked. A node lets a request wait
+    /// for a second if others at the same address ask too much.
     private let callSeconds: Int
     private let wish = Mutex(Wish.keep)
     /// Signalled with every new wish.
@@ -158,7 +158,7 @@ final class Registered: Sendable {
             StandardStream.error.write(line: "discovery run: \(place) \(change)")
         }
         guard post.isRegistered, post.sentStatus != post.status else { return }
-        // Without an answer the status is unknown, and is sent again.
+        // Without a response the status is unknown, and is sent again.
         post.sentStatus = post.change(.set, [("status", post.status)]) ? post.status : nil
     }
 

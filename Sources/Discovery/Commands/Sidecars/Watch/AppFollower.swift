@@ -102,7 +102,7 @@ struct AppFollower {
         return fields
     }
 
-    /// Whether there is anything new in the answer.
+    /// Whether there is anything new in the response.
     private mutating func take(_ lists: JSONMap<API.App>) -> Bool {
         var isNews = false
         for index in apps.indices {
