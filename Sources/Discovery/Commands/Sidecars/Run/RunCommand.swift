@@ -75,11 +75,11 @@ struct RunCommand: ClientCommand {
         // Before the first thread starts, so that all threads leave these signals to this one.
         let signals = SignalQueue()
         let registry = try RegistryConnection(try nodes.addresses, isSidecar: true)
-        let registration = try Registered(self, registry)
+        let registrar = try Registrar(self, registry)
         let child = try ChildProgram(program)
-        registration.begin()
-        let code = follow(child, registration, signals)
-        registration.cancel(within: registration.answerSeconds)
+        registrar.begin()
+        let code = follow(child, registrar, signals)
+        registrar.cancel(within: registrar.answerSeconds)
         if code != 0 { throw .ended(code) }
     }
 
@@ -88,7 +88,7 @@ struct RunCommand: ClientCommand {
 
     /// Handles signals until the child has ended. Returns its exit code.
     private func follow(
-        _ child: ChildProgram, _ registration: Registered, _ signals: SignalQueue
+        _ child: ChildProgram, _ registrar: Registrar, _ signals: SignalQueue
     ) -> Int32 {
         var isLeaving = false
         /// When to print that the program still runs, though it is not registered.
@@ -121,12 +121,12 @@ struct RunCommand: ClientCommand {
                 isLeaving = true
                 if signal.isFromTerminal {
                     // The program has got the signal from the terminal too, so it is about to end.
-                    registration.beginCancel()
+                    registrar.beginCancel()
                     survivesAt = Clocks.monotonic + RunCommand.surviveNanoseconds
                     continue
                 }
-                if let code = withdraw(child, registration, signals) { return code }
-                registration.cancel(within: registration.answerSeconds)
+                if let code = withdraw(child, registrar, signals) { return code }
+                registrar.cancel(within: registrar.answerSeconds)
                 kill(child.id, signal.number)
             default: passOn(signal, to: child)
             }
@@ -142,11 +142,11 @@ struct RunCommand: ClientCommand {
     /// Gives consumers time to leave the program. Returns the exit code if the child ends
     /// meanwhile.
     private func withdraw(
-        _ child: ChildProgram, _ registration: Registered, _ signals: SignalQueue
+        _ child: ChildProgram, _ registrar: Registrar, _ signals: SignalQueue
     ) -> Int32? {
         // If the registry has not taken it out of traffic, consumers do not leave: waiting is
         // useless.
-        guard registration.setWaiting(within: registration.answerSeconds) else { return nil }
+        guard registrar.setWaiting(within: registrar.answerSeconds) else { return nil }
         let end = Clocks.monotonic + UInt64(grace.milliseconds) * 1_000_000
         while let signal = signals.next(before: end) {
             if let code = child.reap() { return code }

@@ -7,7 +7,7 @@ internal import Synchronization
 /// Keeps the program of `discovery run` registered. The registry is called on a thread of its own,
 /// so the thread that takes signals never waits for it longer than it wants to. The methods do not
 /// throw: the program goes on whatever the registry does, and each problem is printed once.
-final class Registered: Sendable {
+final class Registrar: Sendable {
     private enum Wish { case keep, waiting, gone }
 
     private let instance: InstanceOptions
@@ -17,7 +17,7 @@ final class Registered: Sendable {
     private let content: [(String, String)]
     /// The address where the program has to listen before it is registered.
     private let place: ServerAddress
-    private let owner: Post.Owner
+    private let owner: ProgramRegistration.Owner
     private let isPortShared: Bool
     private let isWatching: Bool
     private let caller: RegistryConnection
@@ -55,8 +55,8 @@ final class Registered: Sendable {
             key = []
         }
         let (metadata, declared) = try run.registration.declare(addresses: run.addr)
-        owner = Post.Owner(addresses: run.addr)
-        let id = Pair(key: Post.Owner.key, value: owner.id)
+        owner = ProgramRegistration.Owner(addresses: run.addr)
+        let id = Pair(key: ProgramRegistration.Owner.key, value: owner.id)
         content =
             [("version", run.registration.version), ("metadata", Pair.json(metadata + [id]))]
             + run.addr.map { ("addrs", $0) }
@@ -113,100 +113,110 @@ final class Registered: Sendable {
     // MARK: The registration's own thread
 
     private func keep() {
-        var post = Post(caller: caller, key: key, callSeconds: callSeconds, owner: owner)
+        var registration = ProgramRegistration(
+            caller: caller, key: key, callSeconds: callSeconds, owner: owner)
         var due = DispatchTime.now()
         var renewalDue = due
         while true {
             _ = wished.wait(timeout: due)
             switch wish.withLock({ $0 }) {
             case .gone:
-                _ = post.change(.cancel)
+                _ = registration.change(.cancel)
                 hasGone.signal()
                 return
             case .waiting:
-                let isTaken = post.change(.set, [("status", "2")]) || post.isDisplaced
+                let isTaken =
+                    registration.change(.set, [("status", "2")]) || registration.isDisplaced
                 isWaiting.store(isTaken, ordering: .releasing)
                 hasTriedWaiting.signal()
                 // From here on the instance is neither renewed nor registered again.
                 due = .distantFuture
             case .keep:
-                if post.isRegistered || post.port.isClosed { watchPort(&post) }
+                if registration.isRegistered || registration.port.isClosed {
+                    watchPort(&registration)
+                }
                 if renewalDue <= .now() {
-                    renewalDue = .now() + .milliseconds(advance(&post))
+                    renewalDue = .now() + .milliseconds(advance(&registration))
                 }
                 due = min(renewalDue, .now() + .milliseconds(PortWatch.pauseMilliseconds))
             }
         }
     }
 
-    private func state(of place: ServerAddress, _ post: inout Post) -> ProgramPort.State {
+    private func state(of place: ServerAddress, _ registration: inout ProgramRegistration)
+        -> ProgramPort.State
+    {
         let state = ProgramPort.state(
-            of: place, withinMilliseconds: Registered.probeMilliseconds * 2)
+            of: place, withinMilliseconds: Registrar.probeMilliseconds * 2)
         guard case .open(let address) = state, !isPortShared else { return state }
-        return post.listeners.isStrangers(address, port: place.port) ? .foreign : state
+        return registration.listeners.isStrangers(address, port: place.port) ? .foreign : state
     }
 
     /// Keeps the instance waiting while its port is closed.
-    private func watchPort(_ post: inout Post) {
-        guard let place = post.port.place else { return }
-        let wasClosed = post.port.isClosed
-        post.port.note(state(of: place, &post))
-        if wasClosed != post.port.isClosed {
+    private func watchPort(_ registration: inout ProgramRegistration) {
+        guard let place = registration.port.place else { return }
+        let wasClosed = registration.port.isClosed
+        registration.port.note(state(of: place, &registration))
+        if wasClosed != registration.port.isClosed {
             let change =
                 wasClosed
                 ? "accepts connections again" : "refuses connections, so the instance is waiting"
             StandardStream.error.write(line: "discovery run: \(place) \(change)")
         }
-        guard post.isRegistered, post.sentStatus != post.status else { return }
+        guard registration.isRegistered, registration.sentStatus != registration.status else {
+            return
+        }
         // Without a response the status is unknown, and is sent again.
-        post.sentStatus = post.change(.set, [("status", post.status)]) ? post.status : nil
+        registration.sentStatus =
+            registration.change(.set, [("status", registration.status)]) ? registration.status : nil
     }
 
     /// Takes the next step to register the program or to renew it. Returns the milliseconds until
     /// the step after it.
-    private func advance(_ post: inout Post) -> Int {
-        if post.isRegistered {
-            let code = post.send(.renew)
-            if code == -404 { return register(&post) }
-            return code == nil || post.isDisplaced
-                ? Registered.retryMilliseconds : renewMilliseconds
+    private func advance(_ registration: inout ProgramRegistration) -> Int {
+        if registration.isRegistered {
+            let code = registration.send(.renew)
+            if code == -404 { return register(&registration) }
+            return code == nil || registration.isDisplaced
+                ? Registrar.retryMilliseconds : renewMilliseconds
         }
         // A renewal would keep the other program's instance alive.
-        if post.isDisplaced, post.holders()?.allSatisfy(owner.owns) != true {
-            return min(renewMilliseconds, Registered.displacedMilliseconds)
+        if registration.isDisplaced, registration.holders()?.allSatisfy(owner.owns) != true {
+            return min(renewMilliseconds, Registrar.displacedMilliseconds)
         }
-        let state = state(of: place, &post)
+        let state = state(of: place, &registration)
         guard case .open(let address) = state else {
-            if let cause = post.port.causeOfDelay(state) {
+            if let cause = registration.port.causeOfDelay(state) {
                 StandardStream.error.write(
                     line: "discovery run: the program is not registered yet, because \(place) "
                         + cause)
             }
-            return Registered.probeMilliseconds
+            return Registrar.probeMilliseconds
         }
-        if isWatching { post.port.place = ServerAddress(host: address, port: place.port) }
-        return register(&post)
+        if isWatching { registration.port.place = ServerAddress(host: address, port: place.port) }
+        return register(&registration)
     }
 
-    private func register(_ post: inout Post) -> Int {
-        guard post.complete(instance) else { return Registered.retryMilliseconds }
-        let isNew = !post.mayBeRegistered
-        if isNew { warnOfOther(post) }
-        post.isRegistered = post.send(.register, content + [("status", post.status)]) == 0
-        post.sentStatus = post.status
-        if post.isRegistered, isNew {
-            let name = Dictionary(post.key) { $1 }
+    private func register(_ registration: inout ProgramRegistration) -> Int {
+        guard registration.complete(instance) else { return Registrar.retryMilliseconds }
+        let isNew = !registration.mayBeRegistered
+        if isNew { warnOfOther(registration) }
+        registration.isRegistered =
+            registration.send(.register, content + [("status", registration.status)]) == 0
+        registration.sentStatus = registration.status
+        if registration.isRegistered, isNew {
+            let name = Dictionary(registration.key) { $1 }
             StandardStream.error.write(
                 line: "discovery run: registered \(name["appid"] ?? "") as "
                     + "\(name["hostname"] ?? "")")
         }
-        return post.isRegistered ? renewMilliseconds : Registered.retryMilliseconds
+        return registration.isRegistered ? renewMilliseconds : Registrar.retryMilliseconds
     }
 
     /// Says whom the program is about to replace: an instance of the same name at another address.
-    private func warnOfOther(_ post: Post) {
-        let name = Dictionary(post.key) { $1 }
-        for instance in post.holders() ?? [] {
+    private func warnOfOther(_ registration: ProgramRegistration) {
+        let name = Dictionary(registration.key) { $1 }
+        for instance in registration.holders() ?? [] {
             let others = instance.addrs
             if others == owner.addresses { continue }
             CommandOutput.note(

@@ -1,8 +1,8 @@
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// What `Registered` knows of its registration, and its requests about it.
-struct Post {
+/// What the `Registrar`'s thread knows of the program's registration, with the requests.
+struct ProgramRegistration {
     /// Tells this program's registration from that of another one with the same name.
     struct Owner {
         static let key = "discovery.run"
@@ -30,8 +30,7 @@ struct Post {
     var status: String { port.isClosed ? "2" : "1" }
     /// The status that the registry has taken last.
     var sentStatus: String?
-    /// Whether a register was sent. Even if its answer was lost, the registry may have taken
-    /// it.
+    /// Whether a registration was sent. The registry may have it even if the response was lost.
     private(set) var mayBeRegistered = false
     private var complaint = ""
 

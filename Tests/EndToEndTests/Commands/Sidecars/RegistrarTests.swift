@@ -12,25 +12,25 @@ import Testing
 extension SideBySideTests {
     /// The registration of a program that `discovery run` runs, as the thread of its signals
     /// sees it.
-    @Suite(.timeLimit(.minutes(5))) struct RegisteredTests {
+    @Suite(.timeLimit(.minutes(5))) struct RegistrarTests {
         /// Registers a program that listens at `address`.
-        private func makeRegistered(
+        private func makeRegistrar(
             _ address: String, at nodes: [String], zone: [String] = ["--zone", "z"],
             renewMilliseconds: Int = 30_000, callSeconds: Int = 60
-        ) throws -> Registered {
+        ) throws -> Registrar {
             let words =
                 ["demo.app", "h", "--env", "dev"] + zone + [
                     "--addr", "http://\(address)", "--shared-port", "--", "true",
                 ]
-            return try Registered(
+            return try Registrar(
                 try #require(RunCommand.parseAsRoot(words) as? RunCommand),
                 try RegistryConnection(try nodes.map { try #require(ServerAddress($0)) }),
                 renewMilliseconds: renewMilliseconds, callSeconds: callSeconds)
         }
 
-        private func unreachable() throws -> Registered {
+        private func unreachable() throws -> Registrar {
             let port = try ReservedPort()
-            return try makeRegistered("127.0.0.1:1", at: [port.address])
+            return try makeRegistrar("127.0.0.1:1", at: [port.address])
         }
 
         /// First before the signal is passed on, then when the program has ended.
@@ -65,7 +65,7 @@ extension SideBySideTests {
                     : #"{"code":0,"data":[{"addr":"a:1","status":0,"zone":"sh007"}]}"#
             }
             // The program may listen anywhere.
-            let registered = try makeRegistered(node.address, at: [node.address], zone: [])
+            let registered = try makeRegistrar(node.address, at: [node.address], zone: [])
             registered.begin()
             #expect(eventually(within: 20) { !node.writes().isEmpty })
             #expect(node.writes().first?["zone"] == ["sh007"])
@@ -84,7 +84,7 @@ extension SideBySideTests {
                 return number == 2
                     ? #"{"code":-404,"message":"-404","ttl":1}"# : nil
             }
-            let registered = try makeRegistered(
+            let registered = try makeRegistrar(
                 node.address, at: [node.address], renewMilliseconds: 20)
             registered.begin()
             #expect(eventually { node.writes().count >= 6 })
@@ -98,7 +98,7 @@ extension SideBySideTests {
         /// A node that hangs has its second, and the other one is told in time.
         @Test func `the end is told to a second node while the first one hangs`() throws {
             let (first, second) = (try GoNodePeer(), try GoNodePeer())
-            let registered = try makeRegistered(
+            let registered = try makeRegistrar(
                 first.address, at: [first.address, second.address], callSeconds: 3)
             registered.begin()
             #expect(eventually { first.writes().map(\.route) == ["register"] })
