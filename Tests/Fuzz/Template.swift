@@ -1,1 +1,1 @@
-../../Sources/Discovery/Commands/Reading/Watching/Template.swift
+../../Sources/Discovery/Commands/Sidecars/Watch/Template.swift
