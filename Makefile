@@ -350,12 +350,13 @@ install: $(if $(FROM_TESTS),deps,build)
 
 # Build a Debian package and a tarball, with checksums, for machines without the Swift toolchain.
 package: profiled
-	BUILD_FLAGS='$(PROFILED_FLAGS)' config/debian/package.sh
+	BUILD_FLAGS='$(PROFILED_FLAGS)' config/release/debian/package.sh
 
 # Build the Dockerfile without Docker, into .build/image. Calls sudo.
 image:
 	@command -v buildah >/dev/null || $(APT_INSTALL) buildah
-	$(SUDO) env BUILD_IMAGE='$(BUILD_IMAGE)' RUN_IMAGE='$(RUN_IMAGE)' config/oci/image.sh $(MIRROR)
+	$(SUDO) env BUILD_IMAGE='$(BUILD_IMAGE)' RUN_IMAGE='$(RUN_IMAGE)' \
+	    config/release/oci/image.sh $(MIRROR)
 
 image-tools:
 	@for tool in buildah podman crun iptables mmdebstrap; do command -v $$tool >/dev/null || \

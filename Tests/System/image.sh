@@ -41,6 +41,6 @@ ENV PATH=/opt/toolchain/bin:/usr/sbin:/usr/bin
 DOCKERFILE
 
 BUILD_IMAGE=localhost/swift RUN_IMAGE=localhost/debian TARGET=build \
-    config/oci/image.sh ${MIRROR:+"$MIRROR"}
+    config/release/oci/image.sh ${MIRROR:+"$MIRROR"}
 podman tag "$(podman images --quiet localhost/discovery)" discovery:demo
 unshare --net --mount --pid --cgroup --mount-proc --kill-child "$0" inside

@@ -7,7 +7,7 @@ for tool in debootstrap lintian systemd-nspawn; do
     command -v $tool >/dev/null || { echo "$tool is missing: apt install $tool" >&2; exit 1; }
 done
 export DEBFULLNAME='The Discovery authors' DEBEMAIL=discovery@packages.debian.org
-package=$(config/debian/package.sh | tail -1)
+package=$(config/release/debian/package.sh | tail -1)
 lintian --fail-on error,warning --allow-root "$package"
 
 root=$(mktemp -d)

@@ -3,7 +3,7 @@
 # the OCI layout. The variables BUILD_IMAGE, RUN_IMAGE and TARGET are those of the Dockerfile.
 # Usage: image.sh [URL OF A DEBIAN MIRROR]
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 
 # buildah takes a short name as Docker does only if the name has this prefix.
 usual() { echo "docker://$(sed -n "s/^ARG $1=//p" Dockerfile)"; }

@@ -3,11 +3,11 @@
 # the program, so the machine that installs it needs no toolchain. DEBFULLNAME and DEBEMAIL say who
 # maintains the package. The last line of the output is its path.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 root=$(mktemp -d)
 chmod 0755 "$root"
 trap 'rm -rf "$root"' EXIT
-files=$PWD/config/debian
+files=$PWD/config/release/debian
 
 # As an argument, the flags win over those that an outer make was given.
 make install DESTDIR="$root" PREFIX=/usr ${BUILD_FLAGS:+"BUILD_FLAGS=$BUILD_FLAGS"}
@@ -18,8 +18,8 @@ version=$("$root/usr/bin/discovery" --version | cut -d' ' -f2)
 maintainer="${DEBFULLNAME:-The Discovery authors} <${DEBEMAIL:-root@localhost}>"
 gzip -9n "$root/usr/share/man/man1/discovery.1"
 
-install -D -m 0644 -t "$root/lib/systemd/system" "$files"/discovery{,-forward}.service
-install -D -m 0644 "$files/discovery.toml" "$root/etc/discovery/discovery.toml"
+install -D -m 0644 -t "$root/lib/systemd/system" config/debian/discovery{,-forward}.service
+install -D -m 0644 config/debian/discovery.toml "$root/etc/discovery/discovery.toml"
 install -D -m 0644 config/discovery.toml "$root/usr/share/doc/discovery/discovery.toml"
 install -D -m 0644 LICENSE "$root/usr/share/doc/discovery/copyright"
 printf 'discovery (%s) stable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- %s  %s\n' \
