@@ -18,13 +18,33 @@ def run(*words, **variables):
         capture_output=True)
 
 
-class Help(unittest.TestCase):
+def names_in_help(text):
+    return re.findall(r"(?m)^  ([a-z-]+) ", text)
+
+
+class Targets(unittest.TestCase):
+    def setUp(self):
+        self.help = run("make", "--silent", "help").stdout
+
     def test_the_targets_of_a_newcomer_come_first(self):
-        parts = run("make", "--silent", "help").stdout.split("\n\n")
-        first, rest = ([line.split()[0] for line in part.splitlines()[1:]] for part in parts)
-        self.assertEqual(first, ["run", "try", "cluster", "test", "package"])
-        self.assertIn("lint", rest)
-        self.assertFalse(set(first) & set(rest))
+        self.assertEqual(names_in_help(self.help.split("\n\n")[0])[:7],
+                         ["run", "try", "cluster", "test", "test-only", "lint", "format"])
+
+    def test_help_lists_each_target_once(self):
+        database = run("make", "--dry-run", "--print-data-base", "help").stdout
+        targets = set(re.findall(r"(?m)^([a-z-]+):", database))
+        self.assertEqual(sorted(names_in_help(self.help)), sorted(targets))
+
+    def test_every_released_target_is_listed_and_has_commands(self):
+        released = {target for path in ROOT.glob("Tests/Released/*/targets.txt")
+                    for target in path.read_text().split()}
+        self.assertIn("install", released)
+        self.assertEqual(released - set(names_in_help(self.help)), set())
+        for target in released:
+            # Even a dry run executes a line that calls $(MAKE).
+            made = run("make", "--dry-run", "--silent", target, "NAME=CoreTests", "MAKE=true")
+            self.assertEqual(made.returncode, 0, made.stderr)
+            self.assertTrue(made.stdout, target)
 
 
 class ReleaseCheck(unittest.TestCase):

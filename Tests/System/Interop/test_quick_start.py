@@ -49,7 +49,8 @@ def test_the_commands_print_what_the_readme_shows(programs, tmp_path, target, bu
         return shell, lambda: timeless((tmp_path / name).read_text())
 
     start = re.search(rf"^make {target}\b", readme, re.M)[0]
-    terminal("first", f"{start} --file '{ROOT}/Makefile' --assume-old trial --assume-old try-build")
+    terminal("first", f"{start} --file '{ROOT}/Makefile' --include-dir '{ROOT}' "
+             "--assume-old trial --assume-old try-build")
     eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
     assert "<title>Discovery" in get(re.search(r"dashboard is at (\S+)\.\s", readme)[1])
 

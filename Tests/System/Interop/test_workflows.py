@@ -22,7 +22,8 @@ def test_a_workflow_only_calls_make_and_tests_the_library_with_its_packages(name
     jobs = yaml.safe_load((ROOT / ".github/workflows" / name).read_text())["jobs"].values()
     lines = [step["run"].split() for job in jobs for step in job["steps"] if "run" in step]
     called = [words for words in lines if words != ["config/deps.sh", "make"]]
-    targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text())
+    listed = subprocess.check_output(["make", "help"], cwd=ROOT, text=True)
+    targets = re.findall(r"(?m)^  ([a-z-]+) ", listed)
     assert all(words[0] == "make" and words[1] in targets for words in called)
     assert "test-integrations" in [words[1] for words in called]
 

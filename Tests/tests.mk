@@ -1,0 +1,180 @@
+# A part of the Makefile: how tests are built and run, and the runs beyond `make test`.
+
+# The time one fuzz run may take, in seconds.
+FUZZ_SECONDS ?= 60
+# How many clusters to simulate, and from which seed on.
+SEEDS ?= 10000
+FROM ?= 1
+# How long the chaos test runs, in seconds.
+CHAOS_SECONDS ?= 1800
+# The seed of the fuzz tests, and the first seed of the chaos test. Without one, each run is new.
+SEED ?=
+FUZZ_SEED := $(or $(SEED),$(shell date +%s))
+# With MIXED=1, some nodes of the chaos test run release 1.2, or the last of RELEASED.
+MIXED ?=
+# Arguments for pytest in `make test-interop`, such as -k grpc.
+INTEROP ?=
+
+# Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
+# SwiftPM 6.3 fails to build tests with --disable-index-store, so the index is only kept small.
+TEST_FLAGS ?= --disable-xctest -debug-info-format none \
+    -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
+# The targets of `make test`, and those of `make test-all`.
+BUILD_QUICK = $(call swiftpm,build,quick,$(TEST_FLAGS) $(IN_TRIAL))
+TEST_QUICK = $(call swiftpm,test,quick,$(TEST_FLAGS) $(IN_TRIAL)) --skip-build
+all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
+BUILD_ALL = $(call all,build)
+TEST_ALL = $(call all,test) --skip-build
+# The program of the system tests. `BUILD_PROGRAM=` takes the one that `make test-all` has built.
+PROGRAM := .build-all/debug/discovery
+BUILD_PROGRAM = $(BUILD_ALL) --product discovery
+QUIETLY := Tests/Scripts/quietly.sh
+
+# The test target of NAME, and its suite.
+ONLY = $(firstword $(subst ., ,$(NAME)))
+SUITE = $(word 2,$(subst /, ,$(subst ., ,$(NAME))))
+TEST_TARGETS := $(notdir $(wildcard Tests/*Tests Tests/Simulation/*Tests))
+CHECK_NAME = $(if $(filter $(ONLY),$(TEST_TARGETS)),,$(error NAME must begin with a test target, \
+    as in NAME=CoreTests.PollTests. There are $(TEST_TARGETS)))
+# An edit of Core recompiles all its tests, so the files of the other suites are left out.
+CORE_SUITES = $(patsubst Tests/CoreTests/%,%,$(wildcard Tests/CoreTests/*/*Tests.swift))
+OTHER_SUITES = $(if $(and $(filter CoreTests,$(ONLY)),$(filter %/$(SUITE).swift,$(CORE_SUITES))), \
+    $(filter-out %/$(SUITE).swift,$(CORE_SUITES)))
+only = $(call swiftpm,$(1),'$(ONLY) $(OTHER_SUITES)',$(TEST_FLAGS) $(IN_TRIAL))
+BUILD_ONLY = $(call only,build) --product discoveryPackageTests
+TEST_ONLY = $(call only,test) --skip-build
+test-only: export FILTER = $(patsubst $(ONLY).%,%,$(NAME))
+
+# These tell "at once" from "late", so they run apart from the others.
+TIMED_TESTS := ^(EndToEndTests\.EndToEndTests/|HTTPTests\.|SmokeTests\..*/MainJobTests)
+# These mostly wait, so several run at the same time.
+WAITING_TESTS := ^(EndToEndTests\.SideBySideTests/|SmokeTests\.|Client(Integration|Tests\.Curl))
+WIDTH := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH
+# The arguments of quietly.sh that run all tests that are built, with the command $(1).
+# Without a width, Swift Testing begins all tests at once, and reports none until most have run.
+passes = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
+    $(1) --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)'" \
+    "End-to-end tests" "$(1) --filter '$(WAITING_TESTS)' --skip '$(TIMED_TESTS)'" \
+    "Timing tests" "$(1) --filter '$(TIMED_TESTS)'"
+
+test-fast test-only: export $(WIDTH) ?= 8
+test-all asan tsan fuzz: export ALL_ROUNDS = 1
+
+## Further tests
+
+# Run the part of `make test` that needs neither sockets nor whole clusters.
+test-fast: deps
+	@$(QUIETLY) Building "$(BUILD_QUICK) --build-tests" \
+	    "Unit tests" "$(TEST_QUICK) \
+	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^SimulationTests\.'"
+
+# Build the examples, and run all Swift tests with all their rounds.
+test-all: deps
+	@[ -e $(PROGRAM) ] || echo "On two cores the first run takes 15 to 35 minutes."
+	@$(QUIETLY) Building "$(BUILD_ALL) --build-tests" \
+	    $(call passes,$(TEST_ALL))
+
+# Upgrade three real nodes from each of RELEASED and go back, under load.
+test-upgrade: deps
+	$(BUILD_ALL) --build-tests
+	@SWIFT='$(SWIFT)' Tests/Scripts/upgrades.sh $(UNTRIED) \
+	    "$(TEST_ALL) --filter RollingUpgradeTests" $(RELEASED)
+
+# Run nodes with foreign programs, in network namespaces. Needs root.
+test-interop: deps .build-interop/installed
+	$(BUILD_PROGRAM)
+	DISCOVERY_PROGRAM='$(abspath $(PROGRAM))' \
+	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/System/Interop/run.sh $(INTEROP)
+
+# Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
+chaos: deps .build-interop/installed
+	$(BUILD_PROGRAM)
+	other=$(if $(MIXED),$$($(LAST_RELEASED))) && \
+	    DISCOVERY_PROGRAM=$(PROGRAM) DISCOVERY_RELEASED=$$other INTEROP_TOOLS=.build-interop \
+	    Tests/System/Chaos/run.sh --seconds $(CHAOS_SECONDS) $(if $(SEED),--seed $(SEED))
+
+.build-interop/installed: Tests/System/Interop/install.sh
+	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 libfaketime luajit \
+	    nftables python3-dnspython python3-pip python3-pytest python3-yaml unbound
+	Tests/System/Interop/install.sh '$(abspath .build-interop)'
+
+# Build a program with the Swift library outside the checkout, and run it against a node.
+test-example: deps
+	$(BUILD_PROGRAM)
+	SWIFT='$(SWIFT)' Tests/System/library.sh '$(abspath $(PROGRAM))'
+
+test-integrations: TRAITS :=
+# Test the Swift library with its packages, and the Hummingbird example. Needs the internet.
+test-integrations: deps
+	@$(QUIETLY) Building "$(BUILD_ALL) --build-tests" \
+	    "The library" "$(WIDTH)=8 $(TEST_ALL) --filter '^Client.*Tests\.'"
+	$(call swiftpm,test,,$(TEST_FLAGS)) --package-path Tests/Examples/Web --scratch-path .build-all
+
+# Test the manifest and the scripts of the build.
+test-build: deps
+	@command -v python3 >/dev/null || $(APT_INSTALL) python3
+	SWIFT='$(SWIFT)' python3 -B Tests/System/test_build.py
+
+# Install into an empty folder, and look whether all of it is there and works.
+install-check:
+	Tests/System/install.sh
+
+# Run all that CI runs. A pull request needs only `make test`.
+ci:
+	.ci/run
+
+## Simulations, fuzzers and sanitizers
+
+# Run SEEDS whole clusters in one thread each, from seed FROM on.
+simulate: deps
+	DISCOVERY_TARGETS=all $(BUILD_RELEASE) --product simulate $(BUILD_FLAGS)
+	.build/release/simulate --from $(FROM) --seeds $(SEEDS)
+
+# Break the core on purpose in many ways, and see that the simulator finds each.
+mutations: deps
+	Tests/Simulation/Mutations/mutate.sh
+
+# Run the fuzz tests for FUZZ_SECONDS each, from SEED or from a new seed.
+fuzz: deps
+	@# The tests would take their default seed instead of a mistyped one.
+	@case '$(FUZZ_SEED)' in *[!0-9]*) echo 'SEED must be a number.' >&2; exit 1; esac
+	seed=$(FUZZ_SEED); FUZZ_SECONDS=$(FUZZ_SECONDS) \
+	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
+	    FOREIGN_FUZZ_SEED=$$seed FILTER_FUZZ_SEED=$$seed \
+	    $(call all,test) --filter '[Ff]uzz'
+
+# Run libFuzzer on the parsers of files, filters and replication messages for FUZZ_SECONDS.
+fuzz-files: deps
+	SWIFT=$(SWIFT) Tests/Scripts/fuzz.sh $(FUZZ_SECONDS)
+
+# A sanitizer's report needs line numbers, and no other debug information.
+SANITIZED_FLAGS = $(if $(TEST_FLAGS),$(TEST_FLAGS) \
+    -Xswiftc -gline-tables-only -Xcc -gline-tables-only)
+asan = $(call swiftpm,$(1),all,$(SANITIZED_FLAGS) --sanitize=address --scratch-path .build-asan)
+tsan = $(call swiftpm,$(1),all,$(SANITIZED_FLAGS) --sanitize=thread --scratch-path .build-tsan)
+TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
+# Sanitized nodes are slow: with more tests at once, these would miss their deadlines.
+asan tsan: export $(WIDTH) = 3
+
+# Run all tests under AddressSanitizer.
+asan: deps
+	$(call asan,build) --build-tests
+	@# Tests end with nodes and loops that still run, so leaks are not reported.
+	export ASAN_OPTIONS=detect_leaks=0; \
+	    $(QUIETLY) $(call passes,$(call asan,test) --skip-build)
+
+# Run all tests but the simulator's, which has one thread, under ThreadSanitizer.
+tsan: deps
+	rm -rf .build-tsan/reports && mkdir -p .build-tsan/reports
+	'$(TOOLCHAIN)clang' -Wall -Werror -fPIC -c Tests/Scripts/tsan-mutex.c -o .build-tsan/mutex.o
+	$(call tsan,build) --build-tests -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
+	@# Reports go to files, because a node that a test kills has no exit code to show them.
+	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
+	@# Its node is too slow to fill the memory with polls for unknown apps before these polls end.
+	@# It maps a file that a limit on the size of files cuts, and it blocks signals in a handler.
+	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
+	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
+	    $(QUIETLY) $(call passes,$(call tsan,test) --skip-build \
+	        --skip '^SimulationTests\.|a key of any depth|greedy polls for unknown apps' \
+	        --skip 'an audit file without room|with a backtrace of each thread'); \
+	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status
