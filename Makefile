@@ -113,6 +113,8 @@ install: $(if $(FROM_TESTS),deps,build)
 	@root='$(DESTDIR)$(PREFIX)'; folder=$$root; \
 	while [ ! -e "$$folder" ]; do folder=$$(dirname "$$folder"); done; \
 	[ -w "$$folder" ] || sudo='$(SUDO)'; \
+	[ -z "$$sudo" ] || echo "Installing the program, its man page and its completions" \
+	    "under $$root with sudo." >&2; \
 	put() { $$sudo install -D -m "$$1" "$$2" "$$root/$$3" && echo "$$root/$$3"; }; \
 	put 0755 $(INSTALLED)/discovery bin/discovery && \
 	put 0644 .build/share/discovery.1 share/man/man1/discovery.1 && \

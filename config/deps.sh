@@ -39,7 +39,12 @@ if ! command -v apt-get >/dev/null; then
     exit 1
 fi
 declare -a as_root=(env)
-((EUID == 0)) || as_root=(sudo env)
+if ((EUID == 0)); then
+    echo "Installing with apt-get: ${missing[*]}" >&2
+else
+    echo "Installing with sudo apt-get: ${missing[*]}" >&2
+    as_root=(sudo env)
+fi
 "${as_root[@]}" apt-get update
 "${as_root[@]}" DEBIAN_FRONTEND=noninteractive \
     apt-get install -y --no-install-recommends "${missing[@]}"

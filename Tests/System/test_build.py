@@ -47,6 +47,48 @@ class Targets(unittest.TestCase):
             self.assertTrue(made.stdout, target)
 
 
+class Sudo(unittest.TestCase):
+    """An ordinary user runs a copy of the makefiles. A script stands in for sudo, and refuses."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = Path(folder.name).resolve()
+        self.folder.chmod(0o777)
+        for path in [ROOT / "Makefile", ROOT / "config/deps.sh", *ROOT.glob("[!.]*/*.mk"),
+                     *ROOT.glob("config/*/*.mk")]:
+            self.write(path.relative_to(ROOT), path.read_text())
+        self.write("bin/sudo", '#!/bin/sh\necho "sudo $*" >&2; exit 1\n')
+        self.write("bin/apt-get", "#!/bin/sh\nexit 1\n")
+
+    def write(self, name, text):
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        for part in [Path(name), *Path(name).parents[:-1]]:
+            (self.folder / part).chmod(0o755)
+
+    def line_before_sudo(self, *words):
+        made = subprocess.run(
+            ["make", *words], cwd=self.folder, env={"PATH": f"{self.folder}/bin:/usr/bin:/bin"},
+            user="nobody" if os.geteuid() == 0 else None, text=True, timeout=300,
+            capture_output=True)
+        self.assertNotEqual(made.returncode, 0)
+        self.assertIn("\nsudo ", made.stderr)
+        return made.stderr.split("\nsudo ")[0].splitlines()[-1]
+
+    def test_the_missing_packages_are_named_first(self):
+        self.write("bin/g++", "#!/bin/bash\nread -r line; [[ $line != *sqlite3.h* ]]\n")
+        self.assertRegex(self.line_before_sudo("test", "SWIFT=true"),
+                         "^Installing with sudo apt-get: .*libsqlite3-dev$")
+
+    def test_the_place_of_the_program_is_named_first(self):
+        self.write("program/discovery", "#!/bin/sh\n")
+        (self.folder / "locked").mkdir(0o555)
+        line = self.line_before_sudo("-o", "build", "install", "INSTALLED=program", "PREFIX=locked")
+        self.assertRegex(line, "^Installing the program.* under locked with sudo")
+
+
 class ReleaseCheck(unittest.TestCase):
     def test_a_failed_part_is_named_and_stops_no_other(self):
         made = run("make", "release-check", "PARTS=simulate help", "SWIFT=false")
