@@ -28,7 +28,8 @@ extension MetricsPage {
             report.health.hidden)
         text.gauge(
             "discovery_instances_suspected",
-            help: "Instances with an indirect check under way.", report.health.suspected)
+            help: "Instances under an indirect check. A lasting value suggests a broken link.",
+            report.health.suspected)
         text.gauge(
             "discovery_checks", help: "Checks that this node makes.", report.health.ownedChecks)
         text.gauge(
@@ -40,7 +41,8 @@ extension MetricsPage {
             report.health.isInMassTimeout ? 1 : 0)
         for outcome in CheckOutcome.allCases {
             text.counter(
-                "discovery_check_runs_total", help: "Runs of TCP, HTTP and gRPC checks, by result.",
+                "discovery_check_runs_total",
+                help: "Runs of TCP, HTTP and gRPC checks. The result silent is a time-out.",
                 labels: ["result": outcome.rawValue], UInt64(statistics.checks[outcome] ?? 0))
         }
         text.counter(

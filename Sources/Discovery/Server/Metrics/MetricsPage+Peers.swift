@@ -16,7 +16,8 @@ extension MetricsPage {
     private func writeState(_ peer: PeerReport, _ text: inout PrometheusText) {
         let labels: PrometheusText.Labels = ["peer": peer.address, "zone": peer.zone]
         text.gauge(
-            "discovery_peer_up", help: "1 while the peer responds and is not refusing.",
+            "discovery_peer_up",
+            help: "1 while the peer responds and accepts messages. The kind go is a bilibili node.",
             labels: [
                 "peer": peer.address, "zone": peer.zone,
                 "kind": peer.kind.label,
@@ -52,7 +53,7 @@ extension MetricsPage {
         if let silence = peer.silence {
             text.gauge(
                 "discovery_peer_silence_milliseconds",
-                help: "Time since the last response of the peer.",
+                help: "Time since the peer's last response. Up to 10,000 is normal.",
                 labels: labels, Int(silence / TimeSpan.millisecond))
         }
         // No action is held back, but released series stay.

@@ -8,7 +8,9 @@ extension MetricsPage {
     func writeTraffic(_ figures: TrafficFigures, zone: String, _ text: inout PrometheusText) {
         for kind in OperatorRule.Subject.Kind.allCases where ![.drain, .schedule].contains(kind) {
             text.gauge(
-                "discovery_traffic_orders", help: "Traffic rules in force, by kind.",
+                "discovery_traffic_orders",
+                help: "Traffic rules in force. rule is a schedule; zone and machine are "
+                    + "evacuations.",
                 labels: ["kind": kind.rawValue], figures.rules[kind] ?? 0)
         }
         text.gauge(

@@ -78,7 +78,8 @@ struct MetricsPage: Sendable {
         writeInstances(report.instances, &text)
         text.counter(
             "discovery_queue_busy_seconds_total",
-            help: "Time on the serial queue, which all event loops share.",
+            help: "Time for which the registry was busy. Near 1 s per second, more event loops "
+                + "do not help.",
             nanoseconds: queue.busyTime)
         text.gauge(
             "discovery_apps_known", help: "Apps with instances or held polls.",
@@ -95,7 +96,8 @@ struct MetricsPage: Sendable {
             "discovery_drains", help: "Drains in force.",
             report.drains)
         text.gauge(
-            "discovery_instances_expected", help: "Instances that should be renewing.",
+            "discovery_instances_expected",
+            help: "Instances that should send heartbeats: the base of self-preservation.",
             report.expected)
         text.gauge(
             "discovery_instances_overdue",
@@ -127,7 +129,8 @@ struct MetricsPage: Sendable {
             let zone = String(decoding: place.zone, as: UTF8.self)
             for (status, number) in [("up", count.up), ("waiting", count.waiting)] {
                 text.gauge(
-                    "discovery_instances", help: "Registered instances.",
+                    "discovery_instances",
+                    help: "Registered instances, with the nodes. waiting is status 2 of any cause.",
                     labels: ["env": env, "zone": zone, "status": status], number)
             }
             text.gauge(

@@ -6,12 +6,23 @@ struct ClusterProblem {
     /// The names of the nodes that report it.
     private var reporters: [String] = []
 
-    /// What only a comparison of the nodes shows. Each kind forbids a restart.
+    /// What only a comparison of the nodes shows. Each kind is critical, and forbids a restart.
+    /// `make docs` reads the comments of the cases, as it does for `Problem.Kind`.
     enum Kind: String {
+        /// A node does not respond to the command, or a proxy responds in its place.
+        /// - Remedy: Start the node, or check the addresses in `--server`.
         case noResponse = "no_response"
+        /// Fewer nodes are registered than `--count` says.
+        /// - Remedy: Start the other nodes.
         case nodesMissing = "nodes_missing"
+        /// A node knows more or fewer nodes than the first node that was asked.
+        /// - Remedy: Wait.
         case membersDiffer = "members_differ"
+        /// A node has left out problems that may forbid a restart.
+        /// - Remedy: Mend the listed problems.
         case problemsOmitted = "problems_omitted"
+        /// `discovery upgrade-check` has found no second node.
+        /// - Remedy: Add a node, or accept an outage during the restart.
         case singleNode = "single_node"
 
         /// See `Problem.Kind.ending`.

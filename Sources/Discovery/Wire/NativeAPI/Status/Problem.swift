@@ -3,30 +3,114 @@ package import DiscoveryCore
 /// One entry of a node's list of problems. Commands, the dashboard, the log and a metric all show
 /// this list, so a new kind needs only its case here and its place in `Diagnosis`.
 package struct Problem: Equatable, Sendable {
+    /// `make docs` writes docs/reference/problems.md from the comments of the cases and `ending`.
     package enum Kind: String, CaseIterable, Sendable {
+        /// The node is still copying the registry, refuses reads after its start, or is stopping.
+        /// - Severity: warning
+        /// - Forbids a restart: yes
+        /// - Remedy: Wait.
         case notReady = "not_ready"
+        /// Another node of the zone has the same `env.host`.
+        /// - Severity: critical
+        /// - Remedy: Give each node its own name.
         case nameTaken = "name_taken"
+        /// A peer does not respond.
+        /// - Severity: critical
+        /// - Forbids a restart: within a zone
+        /// - Remedy: Start the peer, repair the network, or remove the seed.
         case peerUnreachable = "peer_unreachable"
+        /// A peer refuses every message.
+        /// - Severity: critical
+        /// - Forbids a restart: yes
+        /// - Remedy: Compare `cluster.token`, the env and the release.
         case peerRefusing = "peer_refusing"
+        /// The node refuses the writes of a bilibili node.
+        /// - Severity: critical, or warning if the peer has a host name
+        /// - Forbids a restart: if critical
+        /// - Remedy: Add the peer's address to `cluster.allow`.
         case peerRefused = "peer_refused"
+        /// Calls to or from a peer have kept failing for 30 s.
+        /// - Severity: warning
+        /// - Remedy: Check the peer's load and network.
         case peerUnsteady = "peer_unsteady"
+        /// Writes or heartbeats between two nodes are over 10 s behind.
+        /// - Severity: warning
+        /// - Forbids a restart: within a zone
+        /// - Remedy: Check the peer's load, and the link's bandwidth and MTU.
         case peerBehind = "peer_behind"
+        /// For 10 s, over 15 % of the packets to a peer have been lost.
+        /// - Severity: warning
+        /// - Remedy: Check the network.
         case packetLoss = "packet_loss"
+        /// A node's clock is over 10 s away from the median of all clocks.
+        /// - Severity: warning
+        /// - Remedy: Run NTP on all nodes.
         case wrongClock = "wrong_clock"
+        /// The store cannot be written, has less than 1 MB of room, or is a minute behind.
+        /// - Severity: critical
+        /// - Forbids a restart: yes
+        /// - Remedy: Repair the disk. The log has the error.
         case storeFailing = "store_failing"
+        /// The node has lost its store, and may lack records.
+        /// - Severity: critical
+        /// - Remedy: Follow the advice in the log.
         case storeLost = "store_lost"
+        /// The audit file cannot be written.
+        /// - Severity: critical
+        /// - Remedy: Repair the file. The log has the error.
         case auditFailing = "audit_failing"
+        /// The configuration, the ACL file or a file of `[tls]` would stop the next start.
+        /// - Severity: critical
+        /// - Forbids a restart: yes
+        /// - Remedy: Run `discovery check-config`, and check the file's permissions.
         case cannotStart = "cannot_start"
+        /// A changed ACL file, certificate or scheduler file is unusable, so the node keeps the old
+        /// content.
+        /// - Severity: warning
+        /// - Forbids a restart: except for a scheduler file
+        /// - Remedy: Correct the file. The log has the error.
         case fileIgnored = "file_ignored"
+        /// Two nodes differ in their ACLs, scheduler files, security settings or keys of
+        /// `[registry]`.
+        /// - Severity: critical for ACLs, otherwise warning
+        /// - Remedy: Give both nodes the same files.
         case settingsDiffer = "settings_differ"
+        /// An ACL, the certificate or a CA expires within 14 days.
+        /// - Severity: warning, or critical after the expiry
+        /// - Remedy: Renew or remove it.
         case expiring
+        /// Self-preservation has paused evictions.
+        /// - Severity: critical
+        /// - Remedy: Check whether a rack or a link is down.
         case evictionsPaused = "evictions_paused"
+        /// The checks of most machines in a zone time out.
+        /// - Severity: critical
+        /// - Remedy: Check whether a rack or a link is down.
         case massTimeout = "mass_timeout"
+        /// An app has no serving instance.
+        /// - Severity: critical, or warning if the app is drained and nobody reads it
+        /// - Remedy: Run `discovery why`.
         case appDown = "app_down"
+        /// For 10 s, most instances of an app have been failing or unreachable.
+        /// - Severity: warning
+        /// - Remedy: Run `discovery why`.
         case appDegraded = "app_degraded"
+        /// An app fails open, so its unreachable instances stay listed.
+        /// - Severity: critical
+        /// - Remedy: Check whether a rack or a link is down.
         case appFailingOpen = "app_failing_open"
+        /// A split or a scheduler file does not do what it says, or an app is exempt from an
+        /// evacuation.
+        /// - Severity: warning
+        /// - Remedy: Change the rule, or start the missing instances.
         case ruleIneffective = "rule_ineffective"
+        /// Services of Consul or Eureka are in a zone or an env without nodes.
+        /// - Severity: warning
+        /// - Remedy: Start a node there, or register the services again.
         case instancesStranded = "instances_stranded"
+        /// A machine's maintenance keeps out a service that has registered later.
+        /// - Severity: warning
+        /// - Remedy: Find the machine with `discovery rules`.
         case maintenanceInherited = "maintenance_inherited"
 
         /// How long the cause has to last before it is listed. A link is unsteady for 20 s after
