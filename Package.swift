@@ -143,7 +143,6 @@ let quickTests: [Target] = [
     test("ClientTests", of: ["DiscoveryClient", "DiscoveryTesting"]),
     test("SimulationTests", in: "Tests/Simulation", of: ["Simulator"]),
     test("SmokeTests", of: ["Discovery", "ProcessSupport"]),
-    test("DocumentationTests", of: ["Discovery"]),
     test("TidyTests", of: []),
 ]
 

@@ -1,4 +1,4 @@
-/// Rules about the links in Markdown files.
+/// Rules about the links in Markdown files, and about the pages that other files name.
 enum LinkRules {
     /// Relative links that lead to no file or folder, or to no heading of a Markdown file.
     /// `exists` is asked about paths that are not among `files`: pictures, folders, the licence.
@@ -23,6 +23,34 @@ enum LinkRules {
             prose(of: document).flatMap { line in
                 relativeTargets(in: line.text).compactMap { remedy(for: $0, in: document) }
                     .map { Violation(path: document.path, line: line.number, remedy: $0) }
+            }
+        }
+    }
+
+    /// Pages that a message, a help text, an alert, a comment or a script of the package names, and
+    /// that are not there. A page is named from the repository's root, or from the same folder.
+    static func missingPages(_ files: [SourceFile]) -> [Violation] {
+        let documents = files.filter { $0.path.hasSuffix(".md") }
+        let headings = Dictionary(documents.map { ($0.path, anchors(of: $0)) }) { $1 }
+        let shipped = files.filter { file in
+            let isShipped = file.isUnder("Sources") || file.isUnder("config") || file.folder == ""
+            // The manifest names files relative to each target.
+            return isShipped && !file.path.hasSuffix(".md") && file.path != "Package.swift"
+        }
+        let page = /([\w\/.-]*\w\.md)(\.gz)?(?:#([\w-]+))?/
+        return shipped.flatMap { file in
+            file.lines.enumerated().filter { $0.element.contains(".md") }.flatMap { index, line in
+                line.matches(of: page).compactMap { match -> Violation? in
+                    let paths = ["", file.folder].compactMap { resolve(match.1, in: $0) }
+                    let isThere = paths.compactMap { headings[$0] }.contains { anchors in
+                        match.3.map { anchors.contains(String($0)) } ?? true
+                    }
+                    // A compressed page is the package's copy.
+                    guard !isThere, match.2 == nil else { return nil }
+                    return Violation(
+                        path: file.path, line: index + 1,
+                        remedy: "\(match.0) is no page of the repository: correct the name")
+                }
             }
         }
     }

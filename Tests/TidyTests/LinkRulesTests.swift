@@ -33,6 +33,16 @@ import Testing
         #expect(broken(text) == [])
     }
 
+    @Test func `pages that other files name are found if they are missing`() {
+        let text = """
+            # docs/b.md and docs/b.md#twice say why. See ../docs/b.md.
+            summary: See docs/gone.md.
+            runbook: docs/b.md#gone
+            """
+        let files = [others[1], SourceFile(path: "config/alerts.yml", text: text)]
+        #expect(LinkRules.missingPages(files).map(\.line) == [2, 3])
+    }
+
     @Test func `links to missing files are found`() {
         let text = """
             [a](b.md)

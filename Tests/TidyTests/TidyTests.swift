@@ -54,6 +54,10 @@ import Testing
         report(LinkRules.broken(try SourceTree.files(), exists: SourceTree.exists))
     }
 
+    @Test func `every page that the program, the alerts or the package names exists`() throws {
+        report(LinkRules.missingPages(try SourceTree.files()))
+    }
+
     @Test func `every symbolic link leads to a file`() throws {
         let links = try SourceTree.symbolicLinks()
         #expect(links.contains("Tests/Fuzz/Template.swift"))

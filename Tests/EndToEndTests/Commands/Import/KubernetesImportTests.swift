@@ -345,8 +345,10 @@ extension SideBySideTests {
             ] {
                 #expect(importer.errors.text.ranges(of: part).count == 1, "\(importer.errors.text)")
             }
-            let pages = try ["docs/guides/importing-pods.md", "config/monitoring/alerts.yml"].map(
-                ManualPage.init)
+            let pages = try [
+                "docs/guides/importing-pods.md", "docs/reference/metrics.md",
+                "config/monitoring/alerts.yml",
+            ].map(ManualPage.init)
             let named = pages.flatMap { $0.text.matches(of: /discovery_import_\w+/) }.map {
                 String($0.0)
             }

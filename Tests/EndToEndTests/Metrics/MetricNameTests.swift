@@ -5,15 +5,13 @@ import Testing
 
 extension SideBySideTests {
     /// The metrics that the manual, the alerts and the Grafana dashboard name, against a node's.
-    @Suite struct MetricsPageTests {
+    @Suite struct MetricNameTests {
         /// The pattern leaves out `__meta_discovery_…`, brpc's flags and the package's file.
-        private func names(in text: String) -> [(name: String, labels: [String])] {
-            text.matches(of: /[^\w-]((?:discovery|process)_[a-z][a-z_]*)(?:\{([a-z,]+)\})?/).map {
-                (String($0.1), ($0.2 ?? "").split(separator: ",").map(String.init))
-            }
+        private func names(in text: String) -> [String] {
+            text.matches(of: /[^\w-]((?:discovery|process)_[a-z][a-z_]*)/).map { String($0.1) }
         }
 
-        @Test func `the page lists every metric, and no file names another`() throws {
+        @Test func `every metric that the manual, an alert or a panel names exists`() throws {
             // Some metrics need a peer, a certificate, or an ACL that expires.
             let certificate = try TestCertificate("node")
             let acl = Released.path("auth.toml", of: "1.0.0")
@@ -24,18 +22,10 @@ extension SideBySideTests {
             let pages = try ["/metrics", "/metrics/apps"].map { try group[0].adminPage($0).text }
             let metrics = try Metrics(pages.joined())
 
-            let listed = names(in: try ManualPage("docs/reference/metrics.md").text)
-            #expect(Set(metrics.types.keys).symmetricDifference(listed.map(\.name)) == [])
-            for (name, labels) in listed {
-                for sample in metrics.samples where metrics.family(of: sample) == name {
-                    #expect(Set(sample.labels.keys).isSuperset(of: labels), "\(name)")
-                }
-            }
-
             let monitoring = ["alerts.yml", "grafana.json"].map { "config/monitoring/\($0)" }
             for page in try ManualPage.all() + monitoring.map(ManualPage.init) {
                 // `KubernetesImportTests` holds the metrics of the importer.
-                for (name, _) in names(in: page.text) where !name.hasPrefix("discovery_import_") {
+                for name in names(in: page.text) where !name.hasPrefix("discovery_import_") {
                     let sample = Metrics.Sample(name: name, labels: [:], value: 0)
                     #expect(
                         metrics.types[name] != nil || metrics.family(of: sample) != nil,

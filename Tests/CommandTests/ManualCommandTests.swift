@@ -4,12 +4,11 @@ import Testing
 
 @testable import Discovery
 @testable import DiscoveryCommands
+@testable import DiscoveryServer
+@testable import DiscoveryShared
 
-@Suite struct CommandsPageTests {
-    private let page: ManualPage
-
-    init() throws { page = try ManualPage("docs/reference/commands.md") }
-
+/// The commands that the manual types, and the help from which its reference is generated.
+@Suite struct ManualCommandTests {
     /// The commands without subcommands, by the words that call them.
     private func commands(of parent: any ParsableCommand.Type = DiscoveryCommand.self)
         -> [String: any ParsableCommand.Type]
@@ -30,11 +29,6 @@ import Testing
     private func flags(of command: any ParsableCommand.Type) -> Set<String> {
         let lines = command.helpMessage().split(separator: "\n")
         return flags(in: lines.filter { $0.hasPrefix("  -") }.map { $0.prefix(26) }.joined())
-    }
-
-    @Test func `the page lists every command, and no other`() throws {
-        let rows = try page.rows().dropLast(try page.rows(under: "Environment").count)
-        #expect(Set(rows.flatMap { $0[0].codeSpans }) == Set(commands().keys))
     }
 
     @Test func `every command that reports something takes --json`() {
@@ -68,16 +62,41 @@ import Testing
         #expect(count > 50)
     }
 
-    @Test func `the exit codes are those of the commands`() {
+    @Test func `the help has the exit codes of the failures`() throws {
         let failures: [(CommandFailure, String)] = [
-            (.negative(""), "if there is no such app"), (.inconclusive(""), "if no node responds"),
-            (.refused(code: 0, message: ""), "if the registry refuses"),
-            (.broken(""), "for a wrong file"),
+            (.negative(""), "no such app"), (.inconclusive(""), "a node does not respond"),
+            (.refused(code: 0, message: ""), "refused by the registry"),
+            (.broken(""), "a file or setting is wrong"),
         ]
-        let text = page.text.replacing("\n", with: " ")
+        let text = try #require(commands()["drain"]).helpMessage()
         for (failure, words) in failures {
             #expect(text.contains("\(failure.exitCode.rawValue) \(words)"))
         }
-        #expect(text.contains("\(ExitCode.validationFailure.rawValue) for wrong usage"))
+        #expect(text.contains("\(ExitCode.validationFailure.rawValue) wrong usage"))
+    }
+
+    @Test func `each flag of serve sets the key that its help names`() throws {
+        func settings(_ flags: ConfigurationFlags) throws -> [String: String] {
+            let loaded = try Configuration.load(
+                file: ConfigurationFile(path: "empty.toml", text: ""), flags: flags,
+                environment: ConfigurationEnvironment(["ZONE": "z", "DEPLOY_ENV": "e"]),
+                machine: Machine(
+                    cores: 8, filesMax: 1 << 20, hostName: "made-up", addresses: ["10.9.9.9"],
+                    memoryMegabytes: 8_192))
+            return Dictionary(loaded.effective.map { ($0.key, $0.value) }) { $1 }
+        }
+        let options = ServeCommand.helpMessage().split(separator: "\n  --").dropFirst()
+            .map { $0.replacing(/\s+/, with: " ") }
+            .filter { $0.contains(/^[a-z]+ </) && !$0.hasPrefix("config ") }
+        #expect(options.count > 5)
+        for option in options {
+            let flag = "--" + option.prefix { $0 != " " }
+            let named = try #require(
+                option.firstMatch(of: /Overrides (?:\[(\w+)\]|the key) ([A-Za-z_]+)/), "\(flag)")
+            let key = [named.1, named.2].compactMap(\.self).joined(separator: ".")
+            let words = [flag, flag == "--loops" ? "7" : "10.1.2.3:7"]
+            let command = try #require(ServeCommand.parseAsRoot(words) as? ServeCommand)
+            #expect(try settings(command.flags)[key] != settings(.none)[key], "\(flag)")
+        }
     }
 }

@@ -2,7 +2,7 @@ import DiscoveryCore
 import TestSupport
 import Testing
 
-@Suite struct ClientTableTests {
+@Suite struct KnownClientTests {
     private func text(_ support: KnownClient.Support) -> String {
         switch support {
         case .yes: "yes"
