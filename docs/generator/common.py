@@ -31,9 +31,11 @@ class Program:
         if not path.is_file():
             raise Mistake(f"there is no program at {path}")
         self.path = path.resolve()
+        self.variables: dict[str, str] = {}
 
     def output(self, *words: str) -> str:
-        result = subprocess.run([self.path, *words], env={}, capture_output=True, text=True)
+        result = subprocess.run(
+            [self.path, *words], env=self.variables, capture_output=True, text=True)
         if result.returncode != 0:
             raise Mistake(f"discovery {' '.join(words)} has failed: {result.stderr}")
         return result.stdout
@@ -41,7 +43,8 @@ class Program:
     @contextmanager
     def running(self, *words: str, log: Path) -> Iterator[None]:
         with log.open("a") as file:
-            process = subprocess.Popen([self.path, *words], env={}, stdout=file, stderr=file)
+            process = subprocess.Popen(
+                [self.path, *words], env=self.variables, stdout=file, stderr=file)
         try:
             yield
         finally:

@@ -56,7 +56,8 @@ def parse(page: str) -> dict[str, Metric]:
 def free_addresses(count: int) -> list[str]:
     with ExitStack() as stack:
         held = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [f"127.0.0.1:{each.getsockname()[1]}" for each in held]
+        addresses = [f"127.0.0.1:{each.getsockname()[1]}" for each in held]
+    return addresses
 
 
 @contextmanager
@@ -136,11 +137,12 @@ def collect(program: Program, folder: Path) -> dict[str, dict[str, Metric]]:
         stack.enter_context(program.running(
             "kubernetes", "import", "--cluster", "a", "--api", source, *target, importer, log=log))
         stack.enter_context(program.running("mirror", "eureka", source, *target, mirror, log=log))
-        return {
+        pages = {
             "A node": node,
             "Each app, at `/metrics/apps`": scrape(f"http://{admins[0]}/metrics/apps", log),
             "The importer of pods": scrape(f"http://{importer}/metrics", log),
             "A mirror": scrape(f"http://{mirror}/metrics", log)}
+    return pages
 
 
 def blocks(program: Program) -> list[str]:

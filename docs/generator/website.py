@@ -87,7 +87,8 @@ class Stage:
             target /= "README.md"
         if not target.exists() or self.root not in target.parents:
             self.mistakes.append(f"{page.relative_to(self.root)}: {link} leads to no file")
-            return link
+            # MkDocs can then finish, and one run reports all mistakes.
+            return "#"
         self.add(target)
         # In a source file, an anchor is a line number that only GitHub knows.
         fragment = f"#{parts.fragment}" if parts.fragment and target.suffix == ".md" else ""
