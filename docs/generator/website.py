@@ -5,6 +5,7 @@ which they link becomes a page under repository/. The site then works without a 
 
 Strict MkDocs 1.4 finds only links to missing files. `mistakes` therefore reads the finished HTML.
 """
+import html
 import json
 import os
 import posixpath
@@ -98,14 +99,14 @@ class Stage:
 class Page(HTMLParser):
     """What a finished page links to, loads and offers."""
 
-    def __init__(self, html: str) -> None:
+    def __init__(self, text: str) -> None:
         super().__init__()
         self.anchors: set[str] = set()
         self.links: list[str] = []
         self.loads: list[str] = []
         self.prose = ""
         self.code_depth = 0
-        self.feed(html)
+        self.feed(text)
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         self.code_depth += tag == "code"
@@ -146,7 +147,7 @@ def write_search_index(site: Path) -> None:
     """A browser refuses to fetch JSON from a file, but it runs a script."""
     index = site / "search/search_index.json"
     sections = [
-        [each["location"], each["title"], each["text"]]
+        [each["location"], html.unescape(each["title"]), each["text"]]
         for each in json.loads(index.read_text())["docs"]
         if not each["location"].startswith(f"{OUTSIDE}/")
         or each["location"].startswith(f"{OUTSIDE}/CHANGELOG")]
