@@ -33,8 +33,9 @@ test-only: deps
 
 # Run the linters and the type checker.
 lint: lint-tools
-	flake8 --max-line-length 100 Tests/System Tests/Scripts bench/Zones
+	flake8 --max-line-length 100 Tests/System Tests/Scripts bench/Zones docs/generator
 	mypy --strict --cache-dir=/dev/null Tests/System/Chaos Tests/Scripts bench/Zones
+	mypy --strict --cache-dir=/dev/null docs/generator
 	python3 Tests/Scripts/integrations.py
 	shellcheck $(call scripts,sh)
 	@NODE_PATH=/usr/share/nodejs eslint --no-eslintrc -c Tests/Scripts/eslint.json -f unix \
@@ -80,7 +81,7 @@ SWIFT_SOURCES := Package.swift Sources Tests bench
 OLD_SCRIPTS := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
     %/site/parts.js
 scripts = $(filter-out $(OLD_SCRIPTS), \
-    $(shell find Sources Tests bench config -name '.build*' -prune -o -name '*.$(1)' -print))
+    $(shell find Sources Tests bench config docs -name '.build*' -prune -o -name '*.$(1)' -print))
 # With FROM_TESTS=1, `make install-check` takes the program of `make test-all` and saves a build.
 INSTALLED = $(if $(FROM_TESTS),.build-all/debug,.build/release)
 
@@ -132,6 +133,30 @@ lint-tools:
 # Remove everything that was built.
 clean:
 	rm -rf .build .build-* bench/.build
+
+## The manual
+
+MANUAL := python3 -B docs/generator/manual.py
+
+# Write the reference pages from the program, and build the site.
+docs: try-build docs-tools
+	$(MANUAL) write $(TRIAL)/debug/discovery
+	$(MANUAL) site .build/site
+
+# Build the manual as a site with search in .build/site, and check its links. Needs no Swift.
+site: docs-tools
+	$(MANUAL) site .build/site
+
+# Test the generator, check that the reference pages are up to date, and build the site.
+test-docs: deps docs-tools
+	$(BUILD_PROGRAM)
+	python3 -B -m unittest discover --start-directory docs/generator
+	$(MANUAL) check $(PROGRAM)
+	$(MANUAL) site .build/site
+
+# Install MkDocs if it is missing.
+docs-tools:
+	@command -v mkdocs >/dev/null || $(APT_INSTALL) mkdocs
 
 include Tests/tests.mk bench/bench.mk config/release/release.mk
 
