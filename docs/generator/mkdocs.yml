@@ -5,6 +5,7 @@ docs_dir: !ENV PAGES
 use_directory_urls: false
 
 # The themes of Debian 12's MkDocs lack some of their scripts, and load others from the network.
+# So the site has its own: theme/main.html, with a style sheet and a script.
 theme:
   name: null
   custom_dir: !ENV THEME
