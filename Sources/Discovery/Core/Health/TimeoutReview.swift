@@ -25,12 +25,23 @@ struct TimeoutReview {
         let began: Instant
         let isOfMass: Bool
         let isSettled: Bool
-        /// Whether the mass time-out is only expected. Then the only decision is to go out.
-        let isWaiting: Bool
+        /// Set while a mass time-out is only expected. Then the only decision is to go out.
+        let waitingSince: Instant?
+
+        var isWaiting: Bool { waitingSince != nil }
+
+        /// Whether the instance needs a decision to become, or to remain, listed or not.
+        func needsDecision(toList isListed: Bool) -> Bool {
+            switch entry.timeout?.listing {
+            case .kept: !isListed
+            case .out: isListed
+            case .rechecking, nil: isProposed && !(isWaiting && isListed)
+            }
+        }
     }
 
-    /// A change that the weighing of an app demands.
-    private struct Ruling {
+    /// A decision that the weighing of an app demands, if the time-out lasts until its turn.
+    private struct Draft {
         let index: Int
         let key: InstanceKey
         let isListed: Bool
@@ -55,7 +66,7 @@ struct TimeoutReview {
         /// The time-outs that their apps may list, and the order of these apps.
         var candidates: [AppIndex: [Int]] = [:]
         var apps = Queue<AppIndex>()
-        var rulings = Queue<Ruling>()
+        var drafts = Queue<Draft>()
         var steps = 0
     }
 
@@ -67,8 +78,8 @@ struct TimeoutReview {
     private static let pause = 250 * TimeSpan.millisecond
     /// For so long a time-out waits for a mass time-out even if its app is healthy.
     private static let patience = 8 * TimeSpan.second
-    /// A TTL that was kept for no longer has only waited for the heartbeats of its app. To check it
-    /// anew would take a further TTL.
+    /// An instance whose TTL has expired may be kept so briefly, until its app's other heartbeats
+    /// are in. It then goes out at once, because a new check would take a whole TTL.
     private static let briefly = 15 * TimeSpan.second
 
     private let percent: Int
@@ -111,6 +122,7 @@ struct TimeoutReview {
         let now = step.now
         var pass = self.pass.take() ?? beginPass(table, at: now)
         var (decisions, work) = ([Decision](), workPerStep)
+        // 1. Count the machines that time out.
         if pass.count?.advance(table, &direct, indirect, leases.heartbeats, work: &work, at: now)
             == true,
             let count = pass.count.take()
@@ -118,48 +130,49 @@ struct TimeoutReview {
             mass.take(count.result, in: &step)
             if pass.before.isOn { pass.unsorted.formUnion(count.suspected) }
         }
+        // 2. Set aside the time-outs that may fail open. The others go out.
         while work > 0, let index = pass.unsorted.popFirst() {
             work -= 1
             guard let entry = table.entries[index] else { continue }
             recheckAfter(pass.before, index, entry, &indirect, at: now)
-            guard let one = makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now)
+            guard let one = makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now),
+                !postponeIfWaiting(one, at: now)
             else { continue }
             if mayFailOpen(one, leases, at: now) {
                 let app = registry.app(of: entry.slot)
                 if pass.candidates[app] == nil { pass.apps.append(app) }
                 pass.candidates[app, default: []].append(index)
-            } else if let decision = decide(one, isListed: false, mayHurry: false, at: now) {
-                decisions.append(decision)
+            } else if one.needsDecision(toList: false) {
+                decisions.append(decide(one, isListed: false, mayHurry: false, at: now))
                 work -= Self.decisionWork
             }
         }
+        // 3. Weigh one app, and turn its drafts into decisions before the next app is weighed.
         while work > 0 {
-            if let ruling = pass.rulings.popFirst() {
+            if let draft = pass.drafts.popFirst() {
                 work -= Self.decisionWork
-                guard let entry = table.entries[ruling.index], entry.key == ruling.key,
+                guard let entry = table.entries[draft.index], entry.key == draft.key,
                     let one = makeCase(
-                        ruling.index, entry, pass.proposed, direct, indirect, leases, at: now),
-                    let decision = decide(
-                        one, isListed: ruling.isListed, mayHurry: !entry.key.isOfMachine, at: now)
+                        draft.index, entry, pass.proposed, direct, indirect, leases, at: now),
+                    !postponeIfWaiting(one, at: now), one.needsDecision(toList: draft.isListed)
                 else { continue }
-                decisions.append(decision)
+                let mayHurry = !entry.key.isOfMachine
+                decisions.append(decide(one, isListed: draft.isListed, mayHurry: mayHurry, at: now))
                 continue
             }
             guard let app = pass.apps.popFirst() else { break }
             let cases = (pass.candidates[app] ?? []).compactMap { index -> Case? in
-                // While the node copies the registry, healthy instances may be yet to come.
+                // During the sync at the start, healthy instances may be yet to come.
                 guard let entry = table.entries[index], registry.app(of: entry.slot) == app,
                     !table.origin.isEmpty || !entry.isOut
                 else { return nil }
                 return makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now)
-            }.filter { mayFailOpen($0, leases, at: now) }
+            }.filter { !postponeIfWaiting($0, at: now) && mayFailOpen($0, leases, at: now) }
             if cases.isEmpty { continue }
             let listed = weigh(
                 registry.apps[Int(app)], cases, table, &indirect, leases.heartbeats, at: now)
-            for (one, isListed) in zip(cases, listed)
-            where decide(one, isListed: isListed, mayHurry: false, at: now) != nil {
-                pass.rulings.append(
-                    Ruling(index: one.index, key: one.entry.key, isListed: isListed))
+            for (one, isListed) in zip(cases, listed) where one.needsDecision(toList: isListed) {
+                pass.drafts.append(Draft(index: one.index, key: one.entry.key, isListed: isListed))
             }
             work -= registry.apps[Int(app)].instanceCount
         }
@@ -178,7 +191,7 @@ struct TimeoutReview {
     }
 
     private mutating func endStep(of pass: Pass, at now: Instant) {
-        if pass.count == nil, pass.unsorted.isEmpty, pass.apps.isEmpty, pass.rulings.isEmpty {
+        if pass.count == nil, pass.unsorted.isEmpty, pass.apps.isEmpty, pass.drafts.isEmpty {
             return reviewed = now + min(pass.steps * Self.pausePerStep, Self.pauseMax)
         }
         (self.pass, reviewed, isActive) = (pass, .min, true)
@@ -228,8 +241,17 @@ struct TimeoutReview {
 
     // MARK: Failing open
 
-    /// Nil if there is nothing to decide yet. A time-out that waits is proposed again.
-    private mutating func makeCase(
+    /// A time-out that waits for a mass time-out is proposed for the next review. Returns true
+    /// while this review has to leave it alone.
+    private mutating func postponeIfWaiting(_ one: Case, at now: Instant) -> Bool {
+        guard let since = one.waitingSince else { return false }
+        propose(one.index, one.entry, agreedSince: since)
+        return now - since < Self.patience
+    }
+
+    /// Nil if the instance does not time out. Each phase asks anew, because steps may lie between
+    /// the phases.
+    private func makeCase(
         _ index: Int, _ entry: CheckedInstance, _ proposed: BitSet, _ direct: DirectChecker,
         _ indirect: IndirectChecker, _ leases: Leases, at now: Instant
     ) -> Case? {
@@ -237,10 +259,6 @@ struct TimeoutReview {
         let isProposed = proposed[index] && entry.awaitsTimeout && agreement?.isConfirmed == true
         guard isProposed || entry.timeout != nil else { return nil }
         let isWaiting = isProposed && waitsForOthers(index, entry, direct, indirect, at: now)
-        if isWaiting, let since = agreement?.since {
-            propose(index, entry, agreedSince: since)
-            if now - since < Self.patience { return nil }
-        }
         var began = agreement?.since ?? now
         if entry.port != nil {
             began = leases.heartbeats[entry.slot].time + leases.overdueAfter(of: entry.slot)
@@ -257,7 +275,7 @@ struct TimeoutReview {
             began: entry.timeout?.began ?? began,
             isOfMass: joinsMass || entry.timeout?.isOfMass == true
                 || (isProposed && agreement?.isOfMass == true),
-            isSettled: isSettled, isWaiting: isWaiting)
+            isSettled: isSettled, waitingSince: isWaiting ? agreement?.since : nil)
     }
 
     private func mayFailOpen(_ one: Case, _ leases: Leases, at now: Instant) -> Bool {
@@ -320,16 +338,13 @@ struct TimeoutReview {
         return listed
     }
 
-    /// Nil if nothing changes. `mayHurry`: the app itself has turned out to be healthy enough.
-    private func decide(_ one: Case, isListed: Bool, mayHurry: Bool, at now: Instant) -> Decision? {
+    /// An instance that was kept listed gets a new check before it goes out. `mayHurry`: its app has
+    /// turned out to be healthy enough, so a TTL that was kept only `briefly` needs none.
+    private func decide(_ one: Case, isListed: Bool, mayHurry: Bool, at now: Instant) -> Decision {
         var listing: Timeout.Listing = isListed ? .kept(since: now) : .out
-        switch one.entry.timeout?.listing {
-        case .kept where isListed: return nil
-        case .kept(let since):
-            let isTTL = one.entry.timeout.map { one.entry.checks[$0.check].kind } == .ttl
+        if let timeout = one.entry.timeout, case .kept(let since) = timeout.listing {
+            let isTTL = one.entry.checks[timeout.check].kind == .ttl
             if !mayHurry || !isTTL || now - since > Self.briefly { listing = .rechecking }
-        case .out: if !isListed { return nil }
-        case .rechecking, nil: if !one.isProposed || (one.isWaiting && isListed) { return nil }
         }
         return Decision(one.index, listing, began: one.began, isOfMass: one.isOfMass)
     }

@@ -27,7 +27,8 @@ extension Node {
         return mergeWithHealth(record, state, slot, in: &step)
     }
 
-    /// The evidence of checks has its own version, so either half of the record may be the newer.
+    /// The record has two halves with a version each: the instance, and the report of its checks.
+    /// Either half may be newer than this node's, so they are merged one after the other.
     private mutating func mergeWithHealth(
         _ record: Record, _ state: Record.State, _ known: Slot?, in step: inout Step
     ) -> Merged {
@@ -37,29 +38,43 @@ extension Node {
             let decoded = HealthDecoding(
                 record, state, held: known.map { registry[$0] }, wasEvicted: wasEvicted)
         else { return .same }
-        var merged = mergeByVersion(decoded.record, known, in: &step)
+        let merged = mergeByVersion(decoded.record, known, in: &step)
         guard let slot = known ?? registry.find(record.key) else { return merged }
         // A delayed record from before a deregistration has the results of an earlier process.
         let isOfEarlierProcess =
             record.version < registry[slot].version && state.upSince != registry[slot].upSince
         let report =
             isOfEarlierProcess ? .same : mergeEvidence(decoded.state, into: slot, in: &step)
-        switch (merged, report) {
-        case (.same, .newer): merged = .taken
-        case (.same, .older): merged = .stale(records.record(at: slot, step.now))
-        case (.stale, .newer), (.taken, .older): cluster.replicate([record.key], at: step.now)
-        // The sender has evicted the instance with its failure, and so would report no recovery.
-        case (.taken, .same) where state.health == nil && !state.source.isEmpty:
-            if registry[slot].isCritical { cluster.replicateToCheckers(slot, at: step.now) }
-        default: break
+        let joined = join(merged, report, of: record.key, at: slot, in: step)
+
+        // The sender has lost the report with an eviction, and so would report no recovery.
+        let lacksReport = state.health == nil && !state.source.isEmpty
+        if case (.taken, .same) = (merged, report), lacksReport, registry[slot].isCritical {
+            cluster.replicateToCheckers(slot, at: step.now)
         }
-        // Evidence that came while the instance was evicted was dropped. The peers send it back.
+        // This node has dropped the reports of the evicted instance. The peers send them back.
         if wasEvicted, checks.isChecked(slot) { cluster.replicate([record.key], at: step.now) }
+        // A legacy peer knows no reports, and has to be shown the failure as a status.
         if decoded.needsReissue(of: registry[slot], cluster.gaps) {
             commit(.reissue(for: .health), to: slot, in: &step)
         }
         if known == nil { takeCancelledOrders(for: slot, in: &step) }
-        return merged
+        return joined
+    }
+
+    /// The result for the whole record. The instance decides it, unless only the reports differ.
+    private mutating func join(
+        _ instance: Merged, _ report: HealthMonitor.Comparison, of key: InstanceKey, at slot: Slot,
+        in step: borrowing Step
+    ) -> Merged {
+        switch (instance, report) {
+        case (.same, .newer): return .taken
+        case (.same, .older): return .stale(records.record(at: slot, step.now))
+        // Each of the two nodes had one newer half, so no peer has both yet.
+        case (.stale, .newer), (.taken, .older): cluster.replicate([key], at: step.now)
+        default: break
+        }
+        return instance
     }
 
     private mutating func mergeEvidence(_ state: Record.State, into slot: Slot, in step: inout Step)

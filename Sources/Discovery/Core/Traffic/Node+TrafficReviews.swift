@@ -53,6 +53,9 @@ extension Node {
     }
 
     /// Does one slice of the app's review, which is all of it for a small app.
+    ///
+    /// The review is out of `reviews.states` while it runs, so `noteChange` cannot reach it. It
+    /// misses nothing: it alone commits meanwhile, and `Change.isOfReview` exempts its commits.
     private mutating func review(_ app: AppIndex, isUrgent: Bool = false, in step: inout Step) {
         reviews.workDone += TrafficReviews.appWork
         if registry.isVacant(app) { return reviews.states[app] = nil }
@@ -65,11 +68,12 @@ extension Node {
             file(isUrgent ? .max : size, of: &review, app)
             if review.unfiled.isEmpty { plan(&review, app, in: &step) }
         }
-        let isPlanned = review.pass != nil
+        let hasPlan = review.pass != nil
         let isNews = carryOut(
             isUrgent ? TrafficReviews.urgentSize : size, of: &review, app, isUrgent: isUrgent,
             in: &step)
-        if !isPlanned || review.pass != nil || keepsReview(app) {
+        let isCarriedOut = hasPlan && review.pass == nil
+        if !isCarriedOut || keepsReview(app) {
             if !review.isFinished { reviews.add(app) }
             reviews.states[app] = review
         }
