@@ -50,12 +50,12 @@ let program: [Target] = [
         exclude: ["openapi.json"]),
 
     // docs/internals/architecture.md describes these modules.
-    module("Model"),
+    module("Model", exclude: ["Balancing/README.md"]),
     module("Text", uses: ["DiscoveryModel"]),
     module(
         "Core", uses: ["DiscoveryModel"],
         exclude: [
-            "README.md", "Balancing/README.md", "Cluster/README.md", "Events/README.md",
+            "README.md", "Cluster/README.md", "Events/README.md",
             "Health/README.md", "Leases/README.md", "Node/README.md", "Persistence/README.md",
             "Registry/README.md", "State/README.md", "Traffic/README.md", "Watch/README.md",
         ]),

@@ -178,17 +178,6 @@ struct Peer {
     /// Whether clients get their responses only once the peer has their writes.
     var isAwaited: Bool { target == .ownZone && isReachable }
 
-    /// Whether this node passes on to the peer what comes from the sender. Changes from another
-    /// zone are passed on within this zone only, and changes from a node of this zone are not
-    /// passed on. So no change travels in circles.
-    func isSentWrites(of sender: Sender) -> Bool {
-        switch sender {
-        case .client: target != nil
-        case .otherZone: target == .ownZone
-        case .ownZone: false
-        }
-    }
-
     // MARK: Transitions
 
     /// `node`: the process that responded; `own`: this one.

@@ -111,7 +111,7 @@ struct App {
         for index in zones.indices {
             let position = weighting?.shape.names.firstIndex(of: zones[index].name)
             let shape = position.flatMap { weighting?.shape.zones[$0] }
-            let capacity = Int32(shape?.capacity ?? ZoneShape.fullCapacity)
+            let capacity = Int32(shape?.capacity ?? ZoneGroup.fullCapacity)
             if zones[index].capacity != capacity { zones[index].capacity = capacity }
         }
     }

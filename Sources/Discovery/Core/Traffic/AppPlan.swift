@@ -24,7 +24,7 @@ struct AppPlan {
             let weight = listed.filter { counts($0.cohort) }.reduce(Int64(0)) {
                 $0 + $1.cohort.place.weight * Int64($1.count)
             }
-            let capacity = shape?.zones[index].capacity ?? ZoneShape.fullCapacity
+            let capacity = shape?.zones[index].capacity ?? ZoneGroup.fullCapacity
             return ZoneWeight(name: zone.name, weight: weight, capacity: capacity)
         }
         (self.exclusions, self.shape) = (exclusions, shape)

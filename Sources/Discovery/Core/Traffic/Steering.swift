@@ -29,11 +29,11 @@ struct ZoneWeight: Equatable {
 
     /// `capacity`: see `ZoneShape.capacity`.
     init(
-        name: [UInt8], weight: Int64, capacity: Int64 = ZoneShape.fullCapacity,
+        name: [UInt8], weight: Int64, capacity: Int64 = ZoneGroup.fullCapacity,
         listedWeight: Int64 = 0
     ) {
         (self.name, self.listedWeight) = (name, listedWeight)
-        let whole = Int128(ZoneShape.fullCapacity)
+        let whole = Int128(ZoneGroup.fullCapacity)
         let scaled = Int64((Int128(weight) * Int128(capacity) + whole / 2) / whole)
         self.weight = max(weight.signum(), scaled)
     }

@@ -40,7 +40,9 @@ struct ZoneGroup: Sendable {
     /// The members that nothing but a traffic rule keeps out.
     private(set) var excludedCount: Int32 = 0
     /// See `ZoneShape.capacity`.
-    var capacity = Int32(ZoneShape.fullCapacity)
+    var capacity = Int32(Self.fullCapacity)
+    /// The `capacity` of a zone without a split and without a new instance.
+    static let fullCapacity: Int64 = 1_000
     private var waitingCount = 0
     private var isWeighed = false
     /// The sum of the weights that polls show. 0 unless `weigh` has asked for it.

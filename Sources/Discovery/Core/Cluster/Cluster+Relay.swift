@@ -1,7 +1,19 @@
-/// The targets: the peers that are sent every write made here.
+/// The relay of writes inside and between zones.
 ///
-/// All other nodes of this zone are targets, and one node in every other zone. That node is the
-/// relay of its zone: it passes on what it is sent to the other nodes there.
+/// The node that accepts a write sends it to its *targets*: all other nodes of its zone, and one
+/// node in every other zone. That node is the *relay*, and passes the write on within its zone.
+extension Peer {
+    /// Whether this node sends the peer a write that has come from `sender`. A write crosses at
+    /// most one border between zones and then one link inside a zone, so it never comes back.
+    func isSentWrites(of sender: Sender) -> Bool {
+        switch sender {
+        case .client: target != nil
+        case .otherZone: target == .ownZone
+        case .ownZone: false
+        }
+    }
+}
+
 extension Cluster {
     mutating func chooseTargets(_ registry: Registry, in step: inout Step) {
         var targets: [Peer.Target?] = peers.map { _ in nil }

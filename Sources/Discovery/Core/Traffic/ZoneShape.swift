@@ -56,8 +56,6 @@ struct ZoneShape {
     }
 
     static let warm = 3
-    /// The `capacity` of a zone without a split and without a new instance.
-    static let fullCapacity: Int64 = 1_000
 
     let members: [Member]
     private var subsets: [Subset]
@@ -139,11 +137,11 @@ struct ZoneShape {
     /// instances count by their age, and a subset that the zone lacks takes its percentage away.
     var capacity: Int64 {
         let counted = subsets.reduce(SIMD4<Int64>.zero) { $0 &+ $1.counted }
-        guard counted != .zero else { return Self.fullCapacity }
+        guard counted != .zero else { return ZoneGroup.fullCapacity }
         let aged = Int128((counted &<< SIMD4(0, 1, 2, 3)).wrappedSum())
         let percent = Int128(sharesSum == 0 ? 100 : sharesSum)
         let whole = Int128(counted.wrappedSum()) * 800
-        return max(1, Int64(aged * percent * Int128(Self.fullCapacity) / whole))
+        return max(1, Int64(aged * percent * Int128(ZoneGroup.fullCapacity) / whole))
     }
 
     /// Whether the subset gets more than twice its percentage, and at least five points more.

@@ -1,5 +1,5 @@
-/// What a start waits for: one seed that sends everything it holds. If none can, or the deadline
-/// has passed, the node starts to listen anyway.
+/// The sync at the start: a node copies the registry from one seed before it listens. If no seed
+/// can send everything, or the deadline has passed, the node starts to listen anyway.
 enum Bootstrap {
     /// No peer is called yet.
     case notBegun

@@ -1,4 +1,5 @@
-/// The members of the cluster: the seeds, and the nodes with an instance in `infra.discovery`.
+/// Follows the nodes of the cluster. The members are the seeds, and the nodes that have registered
+/// themselves in `infra.discovery`. Each change of that app updates the peers in the same step.
 extension Cluster {
     /// The peers that an update has removed.
     struct Departures {

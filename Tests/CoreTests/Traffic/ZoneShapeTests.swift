@@ -116,7 +116,7 @@ struct ZoneShapeTests {
             let weights = shape.weights(unit: 100)
             #expect(weights.allSatisfy { (1...Balancing.weightMax).contains($0) })
             #expect(weights == reversed.weights(unit: 100).reversed())
-            #expect((1...ZoneShape.fullCapacity).contains(shape.capacity) && shape.load() >= 100)
+            #expect((1...ZoneGroup.fullCapacity).contains(shape.capacity) && shape.load() >= 100)
         }
     }
 
