@@ -16,7 +16,7 @@ struct GoDeliveryTests {
     func `writes and renewals are told one by one, as Go nodes tell each other`(isSameZone: Bool) {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: isSameZone)
-        let cancel = Record(key: key("h2"), version: 8, kind: .cancelled, silence: TimeSpan.hour)
+        let cancel = Record(key: key("h2"), version: 8, kind: .cancelled, age: TimeSpan.hour)
         changes.records = [record("h1"), cancel]
         changes.renew("h3", version: 9)
         let call = line.call(.changes(changes))
@@ -56,7 +56,7 @@ struct GoDeliveryTests {
     @Test func `what has grown too old while others were told is not told`() {
         let line = TestLine.toGoNode { $0.writesMax = 1 }
         var changes = Changes(isSameZone: true)
-        changes.records = [record("h1"), record("h2", silence: 20 * TimeSpan.second)]
+        changes.records = [record("h1"), record("h2", age: 20 * TimeSpan.second)]
         for host in ["h3", "h4"] { changes.renew(host) }
         let call = line.call(.changes(changes))
         line.now += 15 * TimeSpan.second
@@ -85,15 +85,15 @@ struct GoDeliveryTests {
     /// A Go node begins a new lease with whatever it is told: two would keep the dead alive.
     @Test func `what was silent for long is not told, but a cancel is`() {
         let line = TestLine.toGoNode()
-        let silenceMax = GoSettings().silenceMax
+        let renewalAgeMax = GoSettings().renewalAgeMax
         var changes = Changes(isSameZone: true)
         changes.records = [
-            record("early", silence: silenceMax - 1), record("late", silence: silenceMax),
-            Record(key: key("cancelled"), version: 7, kind: .cancelled, silence: TimeSpan.hour),
+            record("early", age: renewalAgeMax - 1), record("late", age: renewalAgeMax),
+            Record(key: key("cancelled"), version: 7, kind: .cancelled, age: TimeSpan.hour),
             Record(key: key("evicted"), version: 7, kind: .evicted),
         ]
-        changes.renew("early renewal", silence: silenceMax - 1)
-        changes.renew("late renewal", silence: silenceMax)
+        changes.renew("early renewal", age: renewalAgeMax - 1)
+        changes.renew("late renewal", age: renewalAgeMax)
         _ = line.call(.changes(changes))
         #expect(line.writes.map(\.key) == ["early", "cancelled", "early renewal"].map { key($0) })
     }
@@ -102,7 +102,7 @@ struct GoDeliveryTests {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)
         for (host, listening) in [("started", TimeSpan.second), ("running", TimeSpan.hour)] {
-            var drained = record(host, silence: TimeSpan.minute)
+            var drained = record(host, age: TimeSpan.minute)
             var state = try #require(drained.state)
             state.listeningFor = listening
             drained.kind = .instance(state)
@@ -116,7 +116,7 @@ struct GoDeliveryTests {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)
         for (host, age) in [("new", TimeSpan.second), ("old", GoSettings().withdrawalWindow)] {
-            var silent = record(host, silence: TimeSpan.hour)
+            var silent = record(host, age: TimeSpan.hour)
             var state = try #require(silent.state)
             state.withdrawnFor = age
             silent.kind = .instance(state)
@@ -139,7 +139,7 @@ struct GoDeliveryTests {
     @Test func `where nothing is left to tell the node is asked whether it is there`() {
         let line = TestLine.toGoNode()
         var changes = Changes(isSameZone: true)
-        changes.renew("late", silence: TimeSpan.hour)
+        changes.renew("late", age: TimeSpan.hour)
         for isThere in [true, false] {
             let call = line.call(.changes(changes))
             #expect(line.contents == [.nodes])

@@ -10,20 +10,20 @@ func key(_ host: String) -> InstanceKey {
     return key
 }
 
-func record(_ host: String, version: RecordVersion = 7, silence: TimeSpan = 0) -> Record {
+func record(_ host: String, version: RecordVersion = 7, age: TimeSpan = 0) -> Record {
     let content = InstanceContent(
         region: Array("sh".utf8), version: [], addrs: [Array("http://\(host):80".utf8)],
         metadata: [])
     guard let content else { preconditionFailure("a test content is too long") }
     let state = Record.State(content: content, status: .up, registered: 1, upSince: 1)
-    return Record(key: key(host), version: version, kind: .instance(state), silence: silence)
+    return Record(key: key(host), version: version, kind: .instance(state), age: age)
 }
 
 extension Changes {
-    mutating func renew(_ host: String, version: RecordVersion = 7, silence: TimeSpan = 0) {
+    mutating func renew(_ host: String, version: RecordVersion = 7, age: TimeSpan = 0) {
         let packed = GoNodesTests.key(host).packed
         let range = ByteRange(start: bytes.count, count: packed.count)
         bytes += packed
-        renewals.append(Renewal(key: range, version: version, silence: silence))
+        renewals.append(Renewal(key: range, version: version, age: age))
     }
 }

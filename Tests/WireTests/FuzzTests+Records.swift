@@ -11,16 +11,16 @@ extension FuzzTests {
         case .changes(let changes):
             for renewal in changes.renewals {
                 checkKey(Array(changes.bytes[renewal.key.range]), 4)
-                #expect(renewal.silence >= 0)
+                #expect(renewal.age >= 0)
             }
             for record in changes.records { check(record) }
             for key in changes.unreadable { checkKey(key.instance.packed, 4) }
         case .compare: break
-        case .conclusions(let query): #expect(query.bytesMax >= 0 && query.after?.count ?? 0 >= 0)
-        case .inquiries(let inquiries):
-            for inquiry in inquiries {
-                checkKey(inquiry.key.packed, 4)
-                #expect(inquiry.ageMax ?? 0 >= 0)
+        case .zoneResults(let query): #expect(query.bytesMax >= 0 && query.after?.count ?? 0 >= 0)
+        case .checkRequests(let checkRequests):
+            for checkRequest in checkRequests {
+                checkKey(checkRequest.key.packed, 4)
+                #expect(checkRequest.ageMax ?? 0 >= 0)
             }
         case .entries(let entries):
             for entry in entries.instances { checkKey(entry.key.instance.packed, 4) }
@@ -36,13 +36,13 @@ extension FuzzTests {
     func check(_ reply: ExchangeReply) {
         switch reply {
         case .changes(let reply):
-            for heard in reply.heard { #expect(heard.silence >= 0) }
+            for heard in reply.heard { #expect(heard.age >= 0) }
             for record in reply.newer { check(record) }
             for key in reply.refused { checkKey(key.instance.packed, 4) }
         case .same, .digests, .groups, .later: break
-        case .conclusions(let page): for one in page.conclusions { checkKey(one.key.packed, 4) }
-        case .testimonies(let testimonies):
-            for testimony in testimonies { checkText(testimony.reason.text) }
+        case .zoneResults(let page): for one in page.zoneResults { checkKey(one.key.packed, 4) }
+        case .checkResponses(let checkResponses):
+            for response in checkResponses { checkText(response.reason.text) }
         case .entries(let differences):
             for key in differences.wanted { checkKey(key.instance.packed, 4) }
             for record in differences.records { check(record) }
@@ -60,7 +60,7 @@ extension FuzzTests {
     func check(_ record: Record, isFromGoNode: Bool = false) {
         checkKey(record.key.instance.packed, 4)
         checkText(record.origin)
-        #expect(isFromGoNode || record.silence >= 0)
+        #expect(isFromGoNode || record.age >= 0)
         guard let parts = record.state?.content.unpacked else { return }
         #expect(!parts.addrs.isEmpty)
         for field in [parts.region, parts.version] + parts.addrs { checkText(field) }

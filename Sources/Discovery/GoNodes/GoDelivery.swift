@@ -10,7 +10,7 @@ struct GoDelivery {
 
     private let changes: Changes
     private let settings: GoSettings
-    /// When the changes left Core, monotonic. Their `silence` has grown since.
+    /// When the changes left Core, monotonic. Their `age` has grown since.
     private let start: Instant
     private var items: [Item] = []
     private var next = 0
@@ -36,22 +36,22 @@ struct GoDelivery {
         }
     }
 
-    /// Whether the Go node is told of the item; see `GoSettings.silenceMax`. An eviction is not
+    /// Whether the Go node is told of the item; see `GoSettings.renewalAgeMax`. An eviction is not
     /// told, because a Go node finds out by itself.
     private func isTold(_ item: Item, at now: Instant) -> Bool {
-        let silence: TimeSpan
+        let age: TimeSpan
         switch item {
-        case .renewal(let index): silence = changes.renewals[Int(index)].silence
+        case .renewal(let index): age = changes.renewals[Int(index)].age
         case .record(let record):
             if record.kind == .cancelled { return true }
             // A Go node knows no records beside an instance. A drain reaches it as a status.
             guard let state = record.state else { return false }
             if state.withdrawnFor ?? .max < settings.withdrawalWindow { return true }
-            let age = min(record.leastSilence, state.listeningFor ?? .max)
+            let withdrawn = min(record.leastAge, state.listeningFor ?? .max)
             // A crash may be found late. What comes back with its mark renews no lease here.
-            silence = state.content.markedState == .critical ? age / 3 : age
+            age = state.content.markedState == .critical ? withdrawn / 3 : withdrawn
         }
-        return silence.addingSaturated(now - start) < settings.silenceMax
+        return age.addingSaturated(now - start) < settings.renewalAgeMax
     }
 
     var isOver: Bool { next == items.count && underWay.isEmpty }

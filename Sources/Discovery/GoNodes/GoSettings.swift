@@ -20,7 +20,7 @@ package struct GoSettings: Sendable, Equatable {
     /// Go nodes cannot be told how old a renewal is: each renewal starts a whole lease. So two Go
     /// nodes could keep a dead instance alive through this node. To prevent that, they are not told
     /// of an instance that has been silent for longer than this. Clients renew every 30 s.
-    package var silenceMax = 30 * TimeSpan.second
+    package var renewalAgeMax = 30 * TimeSpan.second
     /// For so long after an order, what it takes out is sent however silent: a Go node's
     /// self-preservation would serve a dead zone for an hour. That is time for 100,000 writes.
     package var withdrawalWindow = 2 * TimeSpan.minute

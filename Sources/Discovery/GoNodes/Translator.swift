@@ -130,7 +130,7 @@ package struct Translator {
             if differences?.wanted.isEmpty == false { verifySoon(call.address) }
             let reply = differences.map { ExchangeReply.entries($0) } ?? .later
             finish(call, PeerReply(outcome: .answered(reply)))
-        case .inquiries, .conclusions:
+        case .checkRequests, .zoneResults:
             send(.nodes, for: call, .greeting(.later), settings.callTimeout)
         // A Go node remembers nothing.
         case .events: finish(call, PeerReply(outcome: .answered(.events([]))))

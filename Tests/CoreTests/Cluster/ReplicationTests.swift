@@ -29,7 +29,7 @@ struct ReplicationTests {
         let version = node.now.version
         node.hear([record("h1", version: version)])
         var changes = Changes(isSameZone: true)
-        changes.renew(key("h1"), version: version, silence: 0)
+        changes.renew(key("h1"), version: version, age: 0)
         node.hear(changes)
         // As Go nodes tell it.
         #expect(node.register("h2", sender: .ownZone, version: version)?.code == 0)
@@ -337,12 +337,12 @@ struct ReplicationTests {
             let version = node.held("h\(host)")?.version ?? 0
             let isOld = host % 2 == 0
             changes.renew(
-                key("h\(host)"), version: isOld ? 1 : version, silence: 61 * TimeSpan.second)
+                key("h\(host)"), version: isOld ? 1 : version, age: 61 * TimeSpan.second)
         }
         let reply = node.hear(changes)
         #expect((1..<10).contains(reply.newer.count))
         #expect(reply.heard.map(\.renewal) == Array(stride(from: 1, to: 100, by: 2)))
-        #expect(reply.heard.allSatisfy { $0.silence == 0 })
+        #expect(reply.heard.allSatisfy { $0.age == 0 })
     }
 
     @Test func `a renewal that arrives late does not take renew_timestamp back`() throws {
@@ -354,7 +354,7 @@ struct ReplicationTests {
         func renewed() -> WallTime? { node.fetch()?.view?.zones.first?.rows.first?.renewed }
         let before = renewed()
         var changes = Changes(isSameZone: true)
-        changes.renew(key("h1"), version: version, silence: 5 * TimeSpan.second)
+        changes.renew(key("h1"), version: version, age: 5 * TimeSpan.second)
         node.hear(changes)
         node.wait(2 * TimeSpan.second)
         #expect(renewed() == before)

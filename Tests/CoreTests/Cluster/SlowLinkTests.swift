@@ -93,7 +93,7 @@ struct SlowLinkTests {
     @Test func `heartbeats that a downgraded peer has skipped are sent again by name`() {
         register(0..<1)
         cluster.wait(TimeSpan.second)
-        cluster.withoutWitness = ["e1"]
+        cluster.withoutIndirectChecks = ["e1"]
         let start = cluster.traffic.count
         _ = near.renew("h0")
         register(1..<2)

@@ -58,7 +58,7 @@ struct EventTests {
         #expect(kinds(report) == [.registered, .evicted])
         let eviction = try #require(report.events.last)
         #expect(eviction.origin == Array("d1".utf8))
-        #expect((90 * TimeSpan.second...91 * TimeSpan.second).contains(eviction.silence))
+        #expect((90 * TimeSpan.second...91 * TimeSpan.second).contains(eviction.age))
     }
 
     @Test func `every node gives the same answer, and each event once`() throws {

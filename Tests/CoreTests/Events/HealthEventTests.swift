@@ -14,7 +14,7 @@ struct HealthEventTests {
         return rig[node].page(id)?.events.map(\.kind) ?? []
     }
 
-    @Test(arguments: [CheckRun.Result.status(503), .silent("timed out")], [false, true])
+    @Test(arguments: [CheckRun.Result.status(503), .timedOut("timed out")], [false, true])
     func `a check of a service or of its machine`(result: CheckRun.Result, isOfMachine: Bool) {
         let ids = [(ExternalIDs.idsKey, "service/a"), (ExternalIDs.hostsKey, "a")]
         if isOfMachine {

@@ -26,8 +26,8 @@ final class Recorder {
             var differences = Differences()
             differences.bucketCount = entries.buckets.count
             return .answered(.entries(differences))
-        case .conclusions: return .answered(.conclusions(ConclusionPage()))
-        case .inquiries: return .answered(.testimonies([]))
+        case .zoneResults: return .answered(.zoneResults(ZoneResultPage()))
+        case .checkRequests: return .answered(.checkResponses([]))
         case .events: return .answered(.events([]))
         case .history, .consumers: return .answered(.later)
         }

@@ -29,7 +29,7 @@ final class TestCluster {
     /// The nodes that speak exchange version 2. Two of them speak it with each other.
     var current: Set<String> = []
     /// The nodes that announce no capabilities, like release 1.1.
-    var withoutWitness: Set<String> = []
+    var withoutIndirectChecks: Set<String> = []
     /// Directed pairs of which only the calls of the first fail.
     var firewalls: Set<String> = []
     /// How long a call of the node takes to arrive; nil if it fails.
@@ -237,7 +237,7 @@ final class TestCluster {
     ) {
         let seconds = WallTime.epoch + wall.milliseconds / 1_000 * TimeSpan.second
         var reply = PeerReply(node: id, wall: seconds, version: version, outcome: outcome)
-        reply.capabilities = withoutWitness.contains(call.address) ? [] : .all
+        reply.capabilities = withoutIndirectChecks.contains(call.address) ? [] : .all
         feed(caller, .peerReplied(call.id, reply))
     }
 

@@ -208,12 +208,12 @@ final class TestNode {
     /// Polls and returns the request; its answer is there at once, or later.
     func poll(
         _ apps: [(String, Int64)], env: String = "dev", zone: String = "",
-        hold: TimeSpan = 30 * TimeSpan.second, statuses: UInt8 = 1, hidden: [Int] = [],
+        hold: TimeSpan = 30 * TimeSpan.second, statuses: UInt8 = 1, denied: [Int] = [],
         _ options: Query.Wait.Options = []
     ) -> RequestID {
         send { id, batch in
             let asked = batch.store(apps: apps.map { (appKey($0, env: env), $1) })
-            for index in hidden { batch.askedApps[index].isHidden = true }
+            for index in denied { batch.askedApps[index].isDenied = true }
             let filter = Query.Filter(zone: batch.store(Array(zone.utf8)), statuses: statuses)
             let wait = Query.Wait(hold: hold, options: options)
             return .requested(id, .query(Query(.apps(asked, filter), wait: wait)))
@@ -326,19 +326,19 @@ func content(
 /// A record of an instance as another node may tell it.
 func record(
     _ host: String, app: String = "a.b", zone: String = "sh001", version: RecordVersion,
-    content: InstanceContent = content(), status: InstanceStatus = .up, silence: TimeSpan = 0
+    content: InstanceContent = content(), status: InstanceStatus = .up, age: TimeSpan = 0
 ) -> Record {
     let state = Record.State(content: content, status: status, registered: 1, upSince: 1)
     return Record(
         key: key(host, app: app, zone: zone), version: version, kind: .instance(state),
-        silence: silence)
+        age: age)
 }
 
 extension Changes {
-    mutating func renew(_ key: InstanceKey, version: RecordVersion, silence: TimeSpan) {
+    mutating func renew(_ key: InstanceKey, version: RecordVersion, age: TimeSpan) {
         let range = ByteRange(start: bytes.count, count: key.packed.count)
         bytes += key.packed
-        renewals.append(Renewal(key: range, version: version, silence: silence))
+        renewals.append(Renewal(key: range, version: version, age: age))
     }
 }
 

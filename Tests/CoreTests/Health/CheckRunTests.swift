@@ -5,7 +5,7 @@ import Testing
 /// What one node makes of the results of checks.
 @Suite struct CheckRunTests {
     private let rig = CheckRig()
-    private let silent = CheckRun.Result.silent("does not answer")
+    private let timedOut = CheckRun.Result.timedOut("does not answer")
 
     @Test func `a service leaves after so many failures in a row, and comes back after successes`()
     {
@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test func `a new instance that has never passed leaves at its first failure`() {
-        rig.results = ["a": .failed("refuses connections"), "b": silent]
+        rig.results = ["a": .failed("refuses connections"), "b": timedOut]
         for host in ["a", "b"] { rig.register(host, "tcp failures=5") }
         rig.run(seconds: 0.3)
         #expect(rig["d1"].listed == ["b"])
@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test func `localhost is another host for each source`() {
-        rig.results["localhost"] = silent
+        rig.results["localhost"] = timedOut
         for index in 2...21 {
             rig.register("h\(index)", "http://localhost/ interval=1s", from: UInt64(index))
         }
@@ -104,7 +104,7 @@ import Testing
         rig.run(seconds: 1)
         #expect(rig.states("a") == [.critical])
         rig.register("a")
-        #expect(rig.states("a") == [.passing] && rig["d1"].node.healthReport.ownedChecks == 0)
+        #expect(rig.states("a") == [.passing] && rig["d1"].node.healthReport.ownChecks == 0)
     }
 
     @Test func `a result for an instance that has gone does not hit the one in its place`() throws {
@@ -147,7 +147,7 @@ import Testing
             rig.register("h\(index)", check)
             rig.run(seconds: 0.2)
         }
-        for index in 0..<count { rig.results["h\(index)"] = silent }
+        for index in 0..<count { rig.results["h\(index)"] = timedOut }
         rig.run(seconds: 8)
     }
 
@@ -165,13 +165,13 @@ import Testing
         rig.results["h9"] = .failed("refuses connections")
         rig.run(seconds: 3)
         #expect(rig.states("h9") == [.critical] && rig.states("h0") == [.warning])
-        rig.results = ["h0": silent]
+        rig.results = ["h0": timedOut]
         rig.run(seconds: 6)
         #expect(rig["d1"].listed.count == 9 && rig.states("h0") == [.critical])
     }
 
     @Test func `one silent host with most of the instances is no reason for doubt`() {
-        rig.results["big"] = silent
+        rig.results["big"] = timedOut
         for index in 1...9 { rig.register("h\(index)", "tcp://big:\(index) interval=1s") }
         rig.register("other", "/ interval=1s")
         rig.run(seconds: 4)
@@ -206,7 +206,7 @@ import Testing
     @Test func `a dead instance goes out as soon as the grace after a doubt is over`() {
         for index in 0..<5 { rig.register("h\(index)", "/ interval=1s failures=1") }
         rig.register("dead", "ttl=3s")
-        rig.answer = { [silent] _, _ in silent }
+        rig.answer = { [timedOut] _, _ in timedOut }
         rig.run(seconds: 40)
         rig.answer = nil
         rig.run(seconds: 7)
@@ -214,11 +214,11 @@ import Testing
     }
 
     @Test func `doubt lets in neither what has never passed, nor what has failed or died before`() {
-        rig.results = ["new": silent, "sick": .status(503), "dead": silent]
+        rig.results = ["new": timedOut, "sick": .status(503), "dead": timedOut]
         for host in ["sick", "dead"] { rig.register(host, "/ interval=2s failures=1") }
         rig.register("new", "/ interval=2s initial=critical")
         rig.run(seconds: 10)
-        rig.results["sick"] = silent
+        rig.results["sick"] = timedOut
         silence(4, of: 4)
         #expect(rig["d1"].node.healthReport.isInMassTimeout)
         #expect(rig["d1"].listed == ["h0", "h1", "h2", "h3"])
@@ -231,7 +231,7 @@ import Testing
             rig.register(host, check)
             rig.run(seconds: 0.3)
         }
-        rig.answer = { [silent] _, _ in silent }
+        rig.answer = { [timedOut] _, _ in timedOut }
         for _ in 0..<300 {
             rig.run(seconds: 0.1)
             #expect(rig["d1"].listed == hosts)
@@ -241,7 +241,7 @@ import Testing
 
     @Test func `what went out a moment before the doubt stays out`() {
         silence(1, of: 6, "/ interval=6s failures=1")
-        rig.answer = { [silent] _, _ in silent }
+        rig.answer = { [timedOut] _, _ in timedOut }
         rig.run(seconds: 20) { #expect(!rig["d1"].listed.contains("h0")) }
         #expect(rig["d1"].listed.count == 5)
     }
@@ -250,7 +250,7 @@ import Testing
         for index in 0..<5 {
             rig.register("h\(index)", "/ interval=\(index < 3 ? 2 : 30)s failures=1")
         }
-        rig.answer = { [silent] _, _ in silent }
+        rig.answer = { [timedOut] _, _ in timedOut }
         rig.run(seconds: 40)
         rig.answer = nil
         rig.run(seconds: 10) { #expect(rig["d1"].listed.count == 5) }
@@ -262,7 +262,7 @@ import Testing
     @Test func `runs under way are bounded, and hanging checks leave sockets to the others`() {
         let rig = CheckRig { $0.checkSocketsMax = 8 }
         for index in 0..<40 { rig.register("h\(index)", "tcp://slow:\(index + 1) interval=1s") }
-        rig.results["slow"] = silent
+        rig.results["slow"] = timedOut
         rig.run(seconds: 3)
         rig.register("quick", "/ interval=1s")
         (rig.answer, rig.runs) = ({ $1.check.host == "slow" ? nil : .connected }, [])

@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [CheckRun.Result.failed("refuses connections"), .silent("does not answer")])
+    @Test(arguments: [CheckRun.Result.failed("refuses connections"), .timedOut("does not answer")])
     func `each check that fails is critical, and no other`(failure: CheckRun.Result) {
         rig.register("a", one, two)
         rig.results["one"] = failure
@@ -63,7 +63,7 @@ import Testing
         #expect(states() == [keepsExpiredTTL ? .critical : .passing])
     }
 
-    @Test(arguments: [CheckRun.Result.status(503), .silent("does not answer")])
+    @Test(arguments: [CheckRun.Result.status(503), .timedOut("does not answer")])
     func `a change of checks keeps each state until the check has run`(failure: CheckRun.Result) {
         rig.results["one"] = failure
         rig.register("a", one)

@@ -5,16 +5,16 @@ import Testing
 
 /// Messages about checks and heartbeats that are slow, or that cross a change at their receiver.
 @Suite struct LateMessageTests {
-    private let timeout = CheckRun.Result.silent("does not answer")
+    private let timeout = CheckRun.Result.timedOut("does not answer")
     private let probe = "/ interval=2s failures=1"
 
     private func record(of host: String, at node: TestNode) throws -> Record {
         try #require(node.node.records.record(of: key(host), at: node.now.monotonic))
     }
 
-    private func delayInquiries(by delay: TimeSpan, in rig: CheckRig) {
+    private func delayRequests(by delay: TimeSpan, in rig: CheckRig) {
         rig.cluster.transit = { _, call in
-            if case .inquiries = call.exchange { delay } else { .zero }
+            if case .checkRequests = call.exchange { delay } else { .zero }
         }
     }
 
@@ -29,9 +29,9 @@ import Testing
             monitor.followers = []
             monitor.chooseSources(at: now)
         }
-        var (page, conclusion) = (ConclusionPage(), Conclusion(key: key("a")))
-        (conclusion.signature, conclusion.isDown) = (monitor.table[0].signature, true)
-        page.conclusions = [conclusion]
+        var (page, zoneResult) = (ZoneResultPage(), ZoneResult(key: key("a")))
+        (zoneResult.signature, zoneResult.isDown) = (monitor.table[0].signature, true)
+        page.zoneResults = [zoneResult]
         monitor.take(page, from: "d1", node.registry, node.leases.heartbeats, at: now)
         #expect(monitor.followers.map { $0.isDown(monitor.table[0]) } == [!isReplaced])
     }
@@ -82,7 +82,7 @@ import Testing
         rig.answer = { [timeout] node, _ in node == "d1" ? .status(200) : timeout }
         rig.run(seconds: 30)
         #expect(rig["d2"].listed.isEmpty)
-        delayInquiries(by: 500 * TimeSpan.millisecond, in: rig)
+        delayRequests(by: 500 * TimeSpan.millisecond, in: rig)
         rig.cluster.cuts = []
         rig.run(seconds: 6)
         #expect(rig["d2"].listed.count == 60)
@@ -96,7 +96,7 @@ import Testing
         rig.register("a", lease: "")
         rig.run(seconds: 5) { _ = rig["d1"].renew("a") }
         rig.answer = { node, _ in node == "d1" ? .failed("refuses connections") : .connected }
-        delayInquiries(by: 500 * TimeSpan.millisecond, in: rig)
+        delayRequests(by: 500 * TimeSpan.millisecond, in: rig)
         var lists: Set<[Bool]> = []
         for _ in 0..<160 {
             rig.run(seconds: 0.1)
@@ -114,7 +114,7 @@ import Testing
         cluster.recorder("p1").forget()
         var newer = try record(of: "a", at: node)
         newer.version = RecordVersion(at: cluster.now.wall - 15 * TimeSpan.second)
-        newer.silence = 15 * TimeSpan.second
+        newer.age = 15 * TimeSpan.second
         node.hear([newer])
         cluster.wait(2 * TimeSpan.second)
         let renewals = cluster.recorder("p1").changes.flatMap(\.renewals)

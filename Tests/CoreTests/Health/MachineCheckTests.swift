@@ -78,11 +78,11 @@ import Testing
         registerProbe()
         let others = ["d1", "d2", "d3"].filter { $0 != alone }
         rig.split([alone], others)
-        rig.answer = { node, _ in node == alone ? .silent("does not answer") : .status(200) }
+        rig.answer = { node, _ in node == alone ? .timedOut("does not answer") : .status(200) }
         rig.run(seconds: 60)
         rig.register("own", "ttl=24h", at: others[0], more: metadata(id: "own"))
         rig.run(seconds: 10)
-        rig.answer = { _, _ in .silent("does not answer") }
+        rig.answer = { _, _ in .timedOut("does not answer") }
         rig.run(seconds: 40)
         rig.cluster.cuts = []
         rig.run(seconds: 60)
@@ -104,7 +104,7 @@ import Testing
     @Test func `a probe stays if no node reaches any machine, although a service registers`() {
         for number in 2...12 { rig.register("h\(number)", "http://10.0.0.\(number)/ interval=2s") }
         registerProbe()
-        rig.answer = { _, _ in .silent("does not answer") }
+        rig.answer = { _, _ in .timedOut("does not answer") }
         rig.run(seconds: 60)
         register("own")
         rig.run(seconds: 60)
@@ -114,7 +114,7 @@ import Testing
     @Test func `a TTL that is kept in a mass time-out yields to the next machine`() {
         for number in 2...12 { rig.register("h\(number)", "http://10.0.0.\(number)/ interval=2s") }
         registerWatchdog()
-        rig.answer = { _, _ in .silent("does not answer") }
+        rig.answer = { _, _ in .timedOut("does not answer") }
         rig.run(seconds: 60)
         #expect(rig.nodes.allSatisfy { $0.node.held(record)?.health == .warning })
         register("new")
@@ -123,11 +123,11 @@ import Testing
     }
 
     @Test func `a check that timed out beside release 1.1 yields to the next machine`() {
-        rig.cluster.withoutWitness = ["d3"]
+        rig.cluster.withoutIndirectChecks = ["d3"]
         rig.run(seconds: 11)
         registerWatchdog()
         rig.run(seconds: 60)
-        rig.cluster.withoutWitness = []
+        rig.cluster.withoutIndirectChecks = []
         rig.run(seconds: 11)
         register("new")
         rig.run(seconds: 45)
@@ -140,7 +140,7 @@ import Testing
         // A node passes no heartbeat on that it has from a peer of its zone.
         var heartbeat = Changes(isSameZone: true)
         let version = try #require(rig["d1"].node.held(record)).version
-        heartbeat.renew(record, version: version, silence: .zero)
+        heartbeat.renew(record, version: version, age: .zero)
         rig.run(seconds: 25) { rig["d1"].hear(heartbeat) }
         rig.register("own", "ttl=24h", more: metadata(id: "own"))
         rig.run(seconds: 5) { rig["d1"].hear(heartbeat) }
@@ -159,7 +159,7 @@ import Testing
         var copies = [key("own"), record].compactMap {
             rig["d1"].node.records.record(of: $0, at: rig.cluster.now.monotonic)
         }
-        copies[1].silence = TimeSpan.minute
+        copies[1].age = TimeSpan.minute
         alone["d1"].hear(copies)
         alone.run(seconds: 60)
         #expect(alone["d1"].node.held(record) != nil && alone.lists("own") == [false])

@@ -16,7 +16,7 @@ struct OutageCostTests {
     private func hang() {
         register(20, at: rig)
         rig.run(seconds: 30)
-        rig.results["box"] = .silent("does not answer")
+        rig.results["box"] = .timedOut("does not answer")
         rig.run(seconds: 10)
     }
 
@@ -28,7 +28,8 @@ struct OutageCostTests {
         rig.run(seconds: 5)
         #expect(rig.nodes.allSatisfy { $0.listed.count == 20 })
         let crossing = rig.cluster.traffic.filter { $0.from == "e1" || $0.to == "e1" }
-        #expect(crossing.count { if case .inquiries = $0.exchange { true } else { false } } == 0)
+        #expect(
+            crossing.count { if case .checkRequests = $0.exchange { true } else { false } } == 0)
     }
 
     @Test func `a node that starts with an old time-out shows the reason in the zone's log`() {
@@ -37,7 +38,7 @@ struct OutageCostTests {
         rig["e1"].node.snapshot(at: rig["e1"].now).forEachRow { stored.rows.append($0) }
         let old = rig.mark("h0", at: "e1")
         rig.cluster.kill("e1")
-        rig.results["box"] = .silent("has no route")
+        rig.results["box"] = .timedOut("has no route")
         rig.run(seconds: 90)
         rig.start("e1", stored: stored)
         rig.run(seconds: 30)
@@ -48,7 +49,7 @@ struct OutageCostTests {
         hang()
         let old = rig.mark("h0", at: "e1")
         rig.cluster.cut("d2", "e1")
-        rig.results["box"] = .silent("has no route")
+        rig.results["box"] = .timedOut("has no route")
         rig.run(seconds: 8)
         rig.cluster.cuts = []
         rig.run(seconds: 30)
@@ -60,7 +61,7 @@ struct OutageCostTests {
     func `no node speaks for a peer that it cannot reach`(node: String) {
         hang()
         rig.cluster.cut("d1", "d2")
-        rig.answer = { asking, _ in asking == node ? .status(200) : .silent("does not answer") }
+        rig.answer = { asking, _ in asking == node ? .status(200) : .timedOut("does not answer") }
         rig.run(seconds: 32)
         #expect(rig["e1"].listed.count == 20)
     }
@@ -70,7 +71,7 @@ struct OutageCostTests {
         rig.allowsProbes = true
         for number in 0..<100 { rig.register("h\(number)") }
         rig.run(seconds: 40)
-        for number in 0..<40 { rig.results["h\(number)"] = .silent("does not answer") }
+        for number in 0..<40 { rig.results["h\(number)"] = .timedOut("does not answer") }
         var counts = [100]
         rig["d1"].afterStep = { node in
             counts.append(node.held(appKey("a.b"))?.instances.count { $0.status == .up } ?? 0)
@@ -120,7 +121,7 @@ struct OutageCostTests {
     func `a follower trusts a log only while it reaches the log's end`(hasMore: Bool) {
         let start = rig.cluster.now.monotonic
         var follower = rig["e1"].node.checks.followers[0]
-        var page = ConclusionPage()
+        var page = ZoneResultPage()
         page.hasMore = hasMore
         for second in 0..<30 {
             _ = follower.take(page, panel: 0, countMax: 100, at: start + second * TimeSpan.second)
@@ -129,7 +130,7 @@ struct OutageCostTests {
     }
 
     @Test func `the log of conclusions forgets only instances that are not down`() {
-        var log = ConclusionLog(id: NodeID(1))
+        var log = ZoneResultLog(id: NodeID(1))
         let epoch = log.end.epoch
         log.append(key("down"), isDown: true)
         for number in 0..<3_000 { log.append(key("h\(number)"), isDown: false) }

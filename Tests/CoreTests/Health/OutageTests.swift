@@ -6,7 +6,7 @@ import Testing
 /// Machines lose their power or their network, in a cluster of two zones.
 @Suite final class OutageTests {
     private let rig: CheckRig
-    private let timeout = CheckRun.Result.silent("does not answer")
+    private let timeout = CheckRun.Result.timedOut("does not answer")
     private let probe = "/ interval=2s failures=1"
     private let hosts = (0..<10).map { "h\($0)" }
     /// The hosts that send heartbeats, with their zones, and the node that gets them.
@@ -88,7 +88,7 @@ import Testing
         run(seconds: 3)
         var late = Changes(isSameZone: true)
         let version = try #require(rig["d2"].held("h0")?.version)
-        late.renew(key("h0"), version: version, silence: 4 * TimeSpan.second)
+        late.renew(key("h0"), version: version, age: 4 * TimeSpan.second)
         rig["d2"].hear(late)
         #expect(rig["d2"].listed == Array(hosts[1...]))
         #expect(rig["d2"].renew("h0")?.instance?.status == .up)

@@ -4,10 +4,10 @@ import Testing
 @testable import DiscoveryCore
 
 @Suite struct LeaseTests {
-    private func evicted(_ test: TestNode) -> [(host: String, silence: TimeSpan)] {
+    private func evicted(_ test: TestNode) -> [(host: String, age: TimeSpan)] {
         test.notes.compactMap {
-            guard case .evicted(let key, let silence, _) = $0 else { return nil }
-            return (String(decoding: key.packed[key.hostname.range], as: UTF8.self), silence)
+            guard case .evicted(let key, let age, _) = $0 else { return nil }
+            return (String(decoding: key.packed[key.hostname.range], as: UTF8.self), age)
         }
     }
 
@@ -45,8 +45,8 @@ import Testing
         #expect(test.take(id)?.code == -304)
         let gone = evicted(test)
         #expect(gone.map(\.host) == ["dead"])
-        let silence = try #require(gone.first?.silence)
-        #expect(silence >= 90 * TimeSpan.second && silence < 91 * TimeSpan.second)
+        let age = try #require(gone.first?.age)
+        #expect(age >= 90 * TimeSpan.second && age < 91 * TimeSpan.second)
         #expect(test.hosts().count == 20)
     }
 
@@ -80,7 +80,7 @@ import Testing
         var changes = Changes(isSameZone: true)
         changes.renew(
             key("h1"), version: test.held("h1")?.version ?? 0,
-            silence: 50 * TimeSpan.second)
+            age: 50 * TimeSpan.second)
         test.hear(changes)
         #expect(test.node.overdueCount == 0)
         test.wait(11 * TimeSpan.second)
@@ -243,13 +243,13 @@ import Testing
         let minutes: [Int64] = [2, 55, 30, 50, 10, 40]
         test.hear(
             minutes.map {
-                record("\($0)", version: test.now.version, silence: $0 * TimeSpan.minute)
+                record("\($0)", version: test.now.version, age: $0 * TimeSpan.minute)
             })
         test.wait(59 * TimeSpan.minute)
         let gone = evicted(test)
         #expect(gone.map(\.host) == ["55", "50", "40", "30", "10", "2"])
-        for (_, silence) in gone {
-            #expect((TimeSpan.hour..<TimeSpan.hour + TimeSpan.second).contains(silence))
+        for (_, age) in gone {
+            #expect((TimeSpan.hour..<TimeSpan.hour + TimeSpan.second).contains(age))
         }
     }
 
@@ -283,7 +283,7 @@ import Testing
         }
         let gone = evicted(test)
         #expect(gone.count == 1)
-        #expect(gone.allSatisfy { $0.silence < 91 * TimeSpan.second })
+        #expect(gone.allSatisfy { $0.age < 91 * TimeSpan.second })
         #expect(test.hosts(app: "123") == [])
     }
 }

@@ -139,7 +139,7 @@ import Testing
         let next = restart(rig["d1"], away: TimeSpan.second)
         next.announce("d1")
         next.wait(5 * TimeSpan.second)
-        #expect(next.held("a")?.isCritical == true && next.node.healthReport.ownedChecks == 1)
+        #expect(next.held("a")?.isCritical == true && next.node.healthReport.ownChecks == 1)
     }
 
     @Test func `after a restart the first heartbeat completes a recovery`() throws {
@@ -172,11 +172,11 @@ import Testing
         rig.register("a", "ttl=3s", more: [(Declarations.removeAfterKey, "5s")])
         rig.run(seconds: 10)
         let next = restart(rig["d1"], away: TimeSpan.second)
-        #expect(next.held("a")?.isHidden == true)
+        #expect(next.held("a")?.isUnlisted == true)
         next.announce("d1")
         _ = next.renew("a")
         next.wait(TimeSpan.second)
-        #expect(next.held("a")?.status == .up && next.held("a")?.isHidden == false)
+        #expect(next.held("a")?.status == .up && next.held("a")?.isUnlisted == false)
     }
 
     @Test func `the cancel of a permanent instance keeps an old copy out for 30 days`() throws {

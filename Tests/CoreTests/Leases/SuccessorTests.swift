@@ -27,7 +27,7 @@ import Testing
             alive.append((host, app, zone))
         }
 
-        func silence(_ hosts: String...) { alive.removeAll { hosts.contains($0.host) } }
+        func age(_ hosts: String...) { alive.removeAll { hosts.contains($0.host) } }
 
         func run(seconds: Int) {
             for _ in 0..<seconds / 30 {
@@ -46,7 +46,7 @@ import Testing
 
     @Test func `two instances that two others replace go when their leases end`() {
         let fleet = Fleet(["old1", "old2"])
-        fleet.silence("old1", "old2")
+        fleet.age("old1", "old2")
         for host in ["new1", "new2"] { fleet.start(host) }
         #expect(fleet.hostsAfterLease() == ["new1", "new2"])
         #expect(!fleet.test.isSelfPreserving)
@@ -54,7 +54,7 @@ import Testing
 
     @Test func `three replaced of twelve need no budget`() {
         let fleet = Fleet((10..<22).map { "h\($0)" })
-        fleet.silence("h10", "h11", "h12")
+        fleet.age("h10", "h11", "h12")
         for host in ["h22", "h23", "h24"] { fleet.start(host) }
         #expect(fleet.hostsAfterLease() == (13..<25).map { "h\($0)" })
     }
@@ -65,13 +65,13 @@ import Testing
         for host in ["new1", "new2"] { fleet.start(host) }
         fleet.test.wait(10 * TimeSpan.second)
         for host in ["old1", "old2"] { _ = fleet.test.renew(host) }
-        fleet.silence("old1", "old2")
+        fleet.age("old1", "old2")
         #expect(fleet.hostsAfterLease() == ["new1", "new2"])
     }
 
     @Test func `a successor that comes much later still counts`() {
         let fleet = Fleet(["old1", "old2"])
-        fleet.silence("old1", "old2")
+        fleet.age("old1", "old2")
         fleet.run(seconds: 600)
         #expect(fleet.test.hosts() == ["old1", "old2"])
         for host in ["new1", "new2"] { fleet.start(host) }
@@ -81,7 +81,7 @@ import Testing
 
     @Test func `one new instance replaces one`() {
         let fleet = Fleet(["old1", "old2", "old3"])
-        fleet.silence("old1", "old2", "old3")
+        fleet.age("old1", "old2", "old3")
         fleet.start("new")
         fleet.run(seconds: 600)
         #expect(fleet.test.hosts().count == 3)
@@ -90,7 +90,7 @@ import Testing
 
     @Test func `an instance of another app replaces those whose address it has`() {
         let fleet = Fleet(["old1", "old2", "old3"])
-        fleet.silence("old1", "old2", "old3")
+        fleet.age("old1", "old2", "old3")
         fleet.start("new", app: "c.d", at: "old2")
         #expect(fleet.hostsAfterLease() == ["old1", "old3"])
     }
@@ -98,14 +98,14 @@ import Testing
     @Test(arguments: ["another zone", "another app", "waiting", "never renews"])
     func `these new instances replace nothing`(kind: String) {
         let fleet = Fleet(["old1", "old2", "old3"])
-        fleet.silence("old1", "old2", "old3")
+        fleet.age("old1", "old2", "old3")
         switch kind {
         case "another zone": fleet.start("new", zone: "sh002", at: "old1")
         case "another app": fleet.start("new", app: "c.d")
         case "waiting": fleet.start("new", status: .waiting)
         default:
             fleet.start("new")
-            fleet.silence("new")
+            fleet.age("new")
         }
         fleet.run(seconds: 300)
         #expect(fleet.test.hosts().filter { $0 != "new" } == ["old1", "old2", "old3"])
@@ -117,7 +117,7 @@ import Testing
         fleet.test.wait(61 * TimeSpan.second)
         var changes = Changes(isSameZone: true)
         let version = try #require(fleet.test.held("new")?.version)
-        changes.renew(key("new"), version: version, silence: 50 * TimeSpan.second)
+        changes.renew(key("new"), version: version, age: 50 * TimeSpan.second)
         fleet.test.hear(changes)
         #expect(!fleet.test.notes.contains { if case .superseded = $0 { true } else { false } })
     }
@@ -126,7 +126,7 @@ import Testing
         let fleet = Fleet([])
         for host in ["a", "b", "c", "d", "e", "f"] { fleet.start(host) }
         fleet.run(seconds: 30)
-        fleet.silence("a", "b", "c")
+        fleet.age("a", "b", "c")
         fleet.run(seconds: 600)
         #expect(fleet.test.hosts().count == 6)
     }
@@ -134,7 +134,7 @@ import Testing
     /// far1 to far3 have been cut off for five minutes.
     private func partitioned() -> Fleet {
         let fleet = Fleet(["far1", "far2", "far3", "near1", "near2"])
-        fleet.silence("far1", "far2", "far3")
+        fleet.age("far1", "far2", "far3")
         fleet.run(seconds: 300)
         return fleet
     }
@@ -145,7 +145,7 @@ import Testing
         for (old, new) in [("near1", "new1"), ("near2", "new2")] {
             fleet.start(new)
             fleet.run(seconds: overlap)
-            fleet.silence(old)
+            fleet.age(old)
             #expect(fleet.test.cancel(old)?.code == 0)
             fleet.run(seconds: 300)
         }
@@ -155,7 +155,7 @@ import Testing
     @Test(arguments: [nil, "near1"])
     func `during a partition, successors replace those that have just died`(address: String?) {
         let fleet = partitioned()
-        fleet.silence("near1", "near2")
+        fleet.age("near1", "near2")
         fleet.start("new1", at: address)
         fleet.start("new2")
         #expect(fleet.hostsAfterLease() == ["far1", "far2", "far3", "new1", "new2"])
@@ -166,7 +166,7 @@ import Testing
     @Test(arguments: [false, true])
     func `under ACLs another app's address replaces nobody`(isolatesApps: Bool) {
         let fleet = Fleet(["a", "b", "c"], isolatesApps: isolatesApps)
-        fleet.silence("a", "b", "c")
+        fleet.age("a", "b", "c")
         fleet.run(seconds: 120)
         fleet.start("new", app: "c.d", at: "a")
         #expect(fleet.hostsAfterLease().contains("a") == isolatesApps)
@@ -176,7 +176,7 @@ import Testing
         let fleet = Fleet([])
         for host in ["a", "b", "c"] { fleet.start(host, behind: ["http://gateway"]) }
         fleet.run(seconds: 300)
-        fleet.silence("a", "b", "c")
+        fleet.age("a", "b", "c")
         fleet.run(seconds: 120)
         fleet.start("new", app: "c.d", behind: ["http://gateway"])
         #expect(fleet.hostsAfterLease() == ["a", "b", "c"])
@@ -187,7 +187,7 @@ import Testing
         for host in ["a", "b", "c"] {
             fleet.start(host, at: "same")
             fleet.run(seconds: 30)
-            fleet.silence(host)
+            fleet.age(host)
         }
         fleet.start("d", at: "same")
         #expect(fleet.hostsAfterLease() == ["d", "other"])
@@ -195,7 +195,7 @@ import Testing
 
     @Test func `a replaced instance that renews again is protected again`() {
         let fleet = Fleet(["old1", "old2", "old3"])
-        fleet.silence("old1")
+        fleet.age("old1")
         fleet.start("new")
         fleet.run(seconds: 60)
         fleet.test.wait(TimeSpan.second)
@@ -231,7 +231,7 @@ import Testing
 
     @Test func `nothing is kept of vacancies and departures that are over`() {
         let fleet = Fleet(["old1", "old2", "old3"])
-        fleet.silence("old1", "old2")
+        fleet.age("old1", "old2")
         _ = fleet.test.cancel("old2")
         fleet.run(seconds: 300)
         #expect(fleet.test.hosts() == ["old3"])

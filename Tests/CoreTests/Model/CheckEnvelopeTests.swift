@@ -61,7 +61,7 @@ import Testing
     @Test(arguments: [[], ["d1", "d2"]])
     func `a gRPC check gets a stand-in only while a node needs one`(earlier: [String]) throws {
         let rig = CheckRig(["sh001": ["d1", "d2", "d3"]])
-        rig.cluster.withoutWitness = Set(earlier)
+        rig.cluster.withoutIndirectChecks = Set(earlier)
         rig.run(seconds: 25)
         for index in 0..<10 { rig.register("h\(index)", "grpc", at: "d3", address: "grpc://a:1") }
         rig.run(seconds: 3)
@@ -70,13 +70,13 @@ import Testing
             decoding: held.content.value(for: "discovery.check.0") ?? [], as: UTF8.self)
         #expect(earlier.isEmpty ? text == "grpc" : text.hasPrefix("http://0/1.2/"))
         #expect(Declarations(held.content).checks == declared("grpc://a:1").checks)
-        #expect((rig["d3"].node.checks.table.ownedCount == 10) == !earlier.isEmpty)
+        #expect((rig["d3"].node.checks.table.ownCheckCount == 10) == !earlier.isEmpty)
     }
 
     @Test(arguments: [["d1", "d2"], ["d1", "d2", "d3"]])
     func `only a node that knows the options makes such a check`(earlier: [String]) {
         let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]])
-        rig.cluster.withoutWitness = Set(earlier)
+        rig.cluster.withoutIndirectChecks = Set(earlier)
         rig.run(seconds: 25)
         for index in 0..<20 { rig.register("h\(index)", Self.post, at: "e1") }
         rig.run(seconds: 3)
@@ -84,6 +84,6 @@ import Testing
         let owner = earlier.contains("d3") ? "e1" : "d3"
         let runs = rig.runs.filter { !earlier.contains($0.node) }
         #expect(Set(runs.map(\.node)) == [owner])
-        #expect(rig[owner].node.checks.table.ownedCount == 20)
+        #expect(rig[owner].node.checks.table.ownCheckCount == 20)
     }
 }

@@ -69,7 +69,7 @@ struct MergeTests {
             node.wait(5 * TimeSpan.second)
             let version = node.now.version + 300 * TimeSpan.second
             let newer = node.hear([
-                Record(key: key("h1"), version: version, kind: .cancelled, silence: age)
+                Record(key: key("h1"), version: version, kind: .cancelled, age: age)
             ]).newer
             #expect(node.hosts() == (isUndone ? [] : ["h1"]))
             #expect(newer.map { $0.version > version } == (isUndone ? [] : [true]))
@@ -90,7 +90,7 @@ struct MergeTests {
         let node = TestNode()
         let age = node.node.settings.tombstoneLifetime - 10 * TimeSpan.second
         let version = node.now.version
-        let cancel = Record(key: key("h1"), version: version, kind: .cancelled, silence: age)
+        let cancel = Record(key: key("h1"), version: version, kind: .cancelled, age: age)
         let older = CoreTests.record("h1", version: version - 1)
         node.hear([cancel])
         node.hear([older])

@@ -185,7 +185,7 @@ import Testing
     @Test(arguments: [false, true])
     func `a cancel outbids a set only for the sake of release 1.1`(isMixed: Bool) throws {
         let cluster = TestCluster()
-        (cluster.current, cluster.withoutWitness) = (["d1", "d2"], isMixed ? ["d2"] : [])
+        (cluster.current, cluster.withoutIndirectChecks) = (["d1", "d2"], isMixed ? ["d2"] : [])
         let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
         _ = nodes[0].registering("a")
         cluster.wait(TimeSpan.second)
@@ -334,7 +334,7 @@ import Testing
         go.forget()
         #expect(node.renew("a", sender: .ownZone, version: 1)?.code == -409)
         cluster.settle()
-        #expect(go.records.map(\.silence) == [0])
+        #expect(go.records.map(\.age) == [0])
     }
 
     @Test func `a Go node is told of an evacuation again once the last earlier release has gone`() {
@@ -344,7 +344,7 @@ import Testing
         cluster.wait(10 * TimeSpan.second)
         for host in ["a", "b"] { _ = node.registering(host) }
         _ = node.steering(.machine("a"), .forAnHour)
-        cluster.withoutWitness = ["d2"]
+        cluster.withoutIndirectChecks = ["d2"]
         _ = cluster.record("d2")
         cluster.wait(20 * TimeSpan.second)
         go.forget()

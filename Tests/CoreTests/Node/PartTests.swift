@@ -164,7 +164,7 @@ private func leases(slots: UInt32) -> Leases {
         }
         var actions: [String] = []
         while let action = monitor.nextAction() {
-            if case .show(0, let health?, isHidden: false, _) = action {
+            if case .show(0, let health?, isPastRemoveAfter: false, _) = action {
                 actions.append(String(decoding: health.markText, as: UTF8.self))
             } else {
                 actions.append(String("\(action)".prefix { $0 != "(" }))
@@ -194,7 +194,7 @@ private func leases(slots: UInt32) -> Leases {
             registry, leases.heartbeats, CheckTable(id: NodeID(1), zone: "sh001", hashSeed: 1),
             OpenPorts(), Removals(settings: NodeSettings(), hashSeed: 1))
         return RecordSource(
-            registry: registry, leases: leases, verdicts: Verdicts(), stored: stored)
+            registry: registry, leases: leases, crashReports: CrashReports(), stored: stored)
     }
 
     @Test func `a parked poll is woken by a change, and its app goes with it`() {

@@ -181,9 +181,9 @@ import Testing
             _ = test.cancel("gone", app: "app\(app)")
             test.wait(TimeSpan.second)
         }
-        test.hear([record("gone", app: "app0", version: version, silence: TimeSpan.minute)])
+        test.hear([record("gone", app: "app0", version: version, age: TimeSpan.minute)])
         #expect(test.hosts(app: "app0") == [])
-        test.hear([record("gone", app: "app0", version: version, silence: TimeSpan.second)])
+        test.hear([record("gone", app: "app0", version: version, age: TimeSpan.second)])
         #expect(test.hosts(app: "app0") == ["gone"])
     }
 
@@ -228,11 +228,11 @@ import Testing
         }
         #expect(test.node.tombstonesDropped > 0)
         for app in 0..<10 {
-            let silence = TimeSpan.hour
-            test.hear([record("dead", app: "app\(app)", version: version, silence: silence)])
+            let age = TimeSpan.hour
+            test.hear([record("dead", app: "app\(app)", version: version, age: age)])
             #expect(test.hosts(app: "app\(app)") == [])
         }
-        test.hear([record("dead", app: "app0", version: version, silence: TimeSpan.second)])
+        test.hear([record("dead", app: "app0", version: version, age: TimeSpan.second)])
         #expect(test.hosts(app: "app0") == ["dead"])
     }
 

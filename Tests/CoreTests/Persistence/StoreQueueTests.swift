@@ -115,7 +115,7 @@ import Testing
         // has just renewed.
         var question = Changes(isSameZone: true)
         question.renew(
-            key("h1"), version: second.node.held("h1")?.version ?? 0, silence: 80 * TimeSpan.second)
+            key("h1"), version: second.node.held("h1")?.version ?? 0, age: 80 * TimeSpan.second)
         #expect(second.node.hear(question).heard.isEmpty)
     }
 
@@ -172,7 +172,7 @@ import Testing
             let old = now.wall - TimeSpan.minute
             let cancelled = Record(
                 key: key("h\(number)a"), version: RecordVersion(at: old), kind: .cancelled,
-                silence: 0)
+                age: 0)
             rows.append(Transaction.Row(key: cancelled.key, record: cancelled, heard: old))
             let living = record("h\(number)b", version: RecordVersion(at: old - TimeSpan.hour))
             rows.append(Transaction.Row(key: living.key, record: living, heard: nil))

@@ -116,7 +116,7 @@ import Testing
     @Test func `nodes that share a store do not refuse each other for what one has forgotten`() {
         let nodes = [start("d2", old), start("d3", old)]
         var removal = cluster.tombstone("other", days: 31)
-        removal.record?.silence = 31 * TimeSpan.day
+        removal.record?.age = 31 * TimeSpan.day
         var changes = Changes(isSameZone: true)
         changes.records = removal.record.map { [$0] } ?? []
         changes.lineage = nodes[1].node.cluster.lineage

@@ -16,23 +16,23 @@ import Testing
     private func lookUp(
         _ id: String = "web", from host: String, _ purpose: IDQuery.Purpose = .other,
         reach: IDQuery.Reach = .guarded, addresses: IDQuery.Addresses = .unknown,
-        hidden: String = ""
+        denied: String = ""
     ) -> LookupResult {
         var query = IDQuery(
             env: Array("dev".utf8), id: Array(id.utf8), machine: Array(host.utf8), purpose: purpose)
         (query.reach, query.addresses) = (reach, addresses)
-        return node.node.lookUp(.id(query)) { $0 != appKey(hidden) }
+        return node.node.lookUp(.id(query)) { $0 != appKey(denied) }
     }
 
     @Test func `a name is a suffix while a readable app ends with it`() {
-        func isSuffix(_ name: String, hidden: String = "none") -> Bool {
-            node.node.lookUp(.app([appKey(name)])) { $0 != appKey(hidden) }.isSuffix
+        func isSuffix(_ name: String, denied: String = "none") -> Bool {
+            node.node.lookUp(.app([appKey(name)])) { $0 != appKey(denied) }.isSuffix
         }
         _ = node.register("h", app: "x.Y.z")
         _ = node.register("h", app: "far.w", env: "uat")
         #expect(
             ["z", "y.z", "y", ".z", "w"].map { isSuffix($0) } == [true, true, false, false, false])
-        #expect(!isSuffix("z", hidden: "x.Y.z"))
+        #expect(!isSuffix("z", denied: "x.Y.z"))
         _ = node.cancel("h", app: "x.Y.z")
         #expect(!isSuffix("z"))
     }
@@ -41,10 +41,10 @@ import Testing
     private func find(
         _ id: String = "web", from host: String, _ purpose: IDQuery.Purpose = .other,
         reach: IDQuery.Reach = .guarded, addresses: IDQuery.Addresses = .unknown,
-        hidden: String = ""
+        denied: String = ""
     ) -> String {
         let found = lookUp(
-            id, from: host, purpose, reach: reach, addresses: addresses, hidden: hidden)
+            id, from: host, purpose, reach: reach, addresses: addresses, denied: denied)
         guard let key = found.instance?.key else { return found.isAmbiguous ? "several" : "none" }
         return String(decoding: key.packed[key.zone.range], as: UTF8.self) + "/" + key.host
     }
@@ -152,7 +152,7 @@ import Testing
         register("a", hosts: "10.0.0.1")
         register("a", zone: "sh002", hosts: "10.0.0.1")
         register("thief", app: "c.d", hosts: "10.0.0.1")
-        #expect(find(from: "10.0.0.1", addresses: .unique, hidden: "c.d") == "sh002/a")
+        #expect(find(from: "10.0.0.1", addresses: .unique, denied: "c.d") == "sh002/a")
         let byHost = node.node.lookUp(.host(appKey("a.b"), hostname: Array("a".utf8))) { _ in true }
         #expect(byHost.instance?.key == key("a", zone: "sh002"))
     }
@@ -167,13 +167,13 @@ import Testing
     }
 
     @Test func `an app is found in its own spelling first, and then in any case`() {
-        func spelling(_ names: String..., hidden: String = "") -> AppKey? {
-            node.node.lookUp(.app(names.map { appKey($0) })) { $0 != appKey(hidden) }.app
+        func spelling(_ names: String..., denied: String = "") -> AppKey? {
+            node.node.lookUp(.app(names.map { appKey($0) })) { $0 != appKey(denied) }.app
         }
         _ = node.register("h", app: "none", env: "DEV")
         _ = node.register("h", app: "Shop")
         #expect(
-            spelling("none", "sHOP") == appKey("Shop") && spelling("shop", hidden: "Shop") == nil)
+            spelling("none", "sHOP") == appKey("Shop") && spelling("shop", denied: "Shop") == nil)
         _ = node.register("h", app: "shop")
         #expect(spelling("Shop") == appKey("Shop") && spelling("SHOP") == appKey("shop"))
         for app in ["Shop", "shop"] { _ = node.cancel("h", app: app) }

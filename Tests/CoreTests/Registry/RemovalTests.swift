@@ -26,7 +26,7 @@ struct RemovalTests {
         #expect(node.register("h1")?.code == 0)
         // Another node, which was cut off, holds the old version still.
         let answer = node.hear([
-            record("h1", version: RecordVersion(at: ahead), silence: TimeSpan.minute)
+            record("h1", version: RecordVersion(at: ahead), age: TimeSpan.minute)
         ]).newer
         #expect(answer.map(\.key) == [key("h1")], "what is here is newer")
         #expect(answer.allSatisfy { $0.version.time > ahead })
@@ -38,16 +38,16 @@ struct RemovalTests {
         node.hear([record("h1", version: version)])
         node.wait(100 * TimeSpan.second)
         #expect(node.hosts() == [])
-        for silence in [20 * TimeSpan.minute, 70 * TimeSpan.second] {
+        for age in [20 * TimeSpan.minute, 70 * TimeSpan.second] {
             for version in [version - 1, version, version + 1] {
-                node.hear([record("h1", version: version, silence: silence)])
-                #expect(node.hosts() == [], "silent for \(silence / TimeSpan.second) s")
+                node.hear([record("h1", version: version, age: age)])
+                #expect(node.hosts() == [], "silent for \(age / TimeSpan.second) s")
             }
         }
         // A node whose clock was set back cannot tell when it heard of the client.
-        node.hear([record("h1", version: version, silence: -TimeSpan.hour)])
+        node.hear([record("h1", version: version, age: -TimeSpan.hour)])
         #expect(node.hosts() == [])
-        node.hear([record("h1", version: version - 1, silence: TimeSpan.second)])
+        node.hear([record("h1", version: version - 1, age: TimeSpan.second)])
         #expect(node.hosts() == ["h1"], "the client has renewed elsewhere")
     }
 
@@ -86,7 +86,7 @@ struct RemovalTests {
         let node = TestNode()
         node.hear([record("h1", version: 7)])
         node.wait(100 * TimeSpan.second)
-        let newer = record("h1", version: 8, silence: 20 * TimeSpan.minute)
+        let newer = record("h1", version: 8, age: 20 * TimeSpan.minute)
         let answer = node.hear([newer]).newer
         #expect(answer.map(\.kind) == [.evicted])
         #expect(answer.map(\.version) == [8])
@@ -97,7 +97,7 @@ struct RemovalTests {
     /// other one that it was there.
     @Test func `a late instance that another node has evicted is kept until its lease ends`() {
         let node = TestNode()
-        node.hear([record("h1", version: 7, silence: 75 * TimeSpan.second)])
+        node.hear([record("h1", version: 7, age: 75 * TimeSpan.second)])
         let eviction = Record(key: key("h1"), version: 7, kind: .evicted)
         #expect(node.hear([eviction]).newer == [])
         #expect(node.hosts() == ["h1"])

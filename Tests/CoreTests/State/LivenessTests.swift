@@ -160,7 +160,7 @@ struct UnknownInstanceTests {
         exempt()
         let held = try #require(node.node.held(key("y0", zone: "y")))
         var changes = Changes(isSameZone: true)
-        changes.renew(held.key, version: held.version, silence: 95 * TimeSpan.second)
+        changes.renew(held.key, version: held.version, age: 95 * TimeSpan.second)
         node.hear(changes)
         #expect(node.hostsInTraffic().contains("x0"))
         _ = node.renew("y0", zone: "y")

@@ -61,7 +61,7 @@ import Testing
         #expect(decoded.record.state?.status == .up)
         let drain = decoded.lostDrain(origin: [], in: Step(at: Moment(wall: 130, monotonic: 0)))
         #expect(
-            drain?.version == 99 && drain?.silence == 30 && drain?.drain?.length == TimeSpan.minute)
+            drain?.version == 99 && drain?.age == 30 && drain?.drain?.length == TimeSpan.minute)
     }
 
     @Test(arguments: ["", "5 100", "5 100 0", "a b c", "5 100 7 8"])

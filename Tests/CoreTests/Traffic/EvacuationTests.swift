@@ -245,7 +245,7 @@ struct EvacuationTests {
     @Test(arguments: ["x1", "x2"])
     func `the relay of a zone is a node that keeps orders`(earlier: String) {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["x1", "x2"]])
-        rig.cluster.withoutWitness = [earlier]
+        rig.cluster.withoutIndirectChecks = [earlier]
         rig.start("d1")
         rig.run(seconds: 30)
         #expect(rig["d1"].node.targets.filter { $0 != "d1" } == [earlier == "x1" ? "x2" : "x1"])
@@ -275,7 +275,7 @@ struct EvacuationTests {
 
     @Test func `a bilibili node is overruled only when no earlier release would undo it`() throws {
         let cluster = TestCluster()
-        (cluster.current, cluster.withoutWitness) = (["d1", "d2"], ["d2"])
+        (cluster.current, cluster.withoutIndirectChecks) = (["d1", "d2"], ["d2"])
         _ = cluster.record("go", isGo: true)
         let node = cluster.start("d1", seeds: ["d2", "go"])
         cluster.start("d2", seeds: ["d1"])

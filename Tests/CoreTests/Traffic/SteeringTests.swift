@@ -163,13 +163,13 @@ struct SteeringTests {
 
     @Test func `a node that starts empty learns the orders, and an older one is named`() {
         let (cluster, one, _) = startPair()
-        cluster.withoutWitness = ["d2"]
+        cluster.withoutIndirectChecks = ["d2"]
         cluster.wait(11 * TimeSpan.second)
         let id = one.steering(.zone("x"), .forAnHour)
         cluster.wait(TimeSpan.second)
         let report = one.take(id)?.trafficReport
         #expect(report?.unable == ["d2"] && report?.told == ["d1"] && report?.untold == [])
-        cluster.withoutWitness = []
+        cluster.withoutIndirectChecks = []
         cluster.kill("d2")
         #expect(cluster.start("d2", seeds: ["d1"]).hostsInTraffic() == ["y0"])
     }

@@ -45,7 +45,7 @@ struct WithdrawalTests {
         let right = cluster.start("d1", seeds: ["d2", "d3"])
         right.hear([order])
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
-        order.silence = 2 * TimeSpan.hour
+        order.age = 2 * TimeSpan.hour
         cluster.start("d2").hear([order])
         let learner = cluster.start("d3", seeds: ["d2"])
         cluster.cuts = []
@@ -66,7 +66,7 @@ struct WithdrawalTests {
         withdraw(by: way, at: node)
         let sent = try #require(go.records.last { $0.key == key("x0", zone: "x") })
         let state = try #require(sent.state)
-        #expect(state.withdrawnFor == 0 && sent.silence > TimeSpan.minute)
+        #expect(state.withdrawnFor == 0 && sent.age > TimeSpan.minute)
         let echo = Registration(
             key: sent.key, content: state.contentForGoNodes, status: state.statusForGoNodes,
             sender: .ownZone, version: sent.version)

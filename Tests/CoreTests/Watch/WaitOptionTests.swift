@@ -48,13 +48,13 @@ import Testing
         let apps = [
             ("first", 0), ("nope", 0), ("a.b", test.latest()), ("last", test.latest("last")),
         ]
-        let wait = test.poll(apps, hidden: [0, 3], .includesUnchanged)
+        let wait = test.poll(apps, denied: [0, 3], .includesUnchanged)
         let neighbour = test.poll([apps[2]])
         #expect(test.node.byteCount > before)
         _ = test.register("h2", app: "last")
         #expect(test.take(wait) == nil)
         _ = test.register("h2")
-        let atOnce = test.poll(apps, hidden: [0, 3], .includesUnchanged)
+        let atOnce = test.poll(apps, denied: [0, 3], .includesUnchanged)
         for (id, names) in [
             (wait, ["first", "nope", "last"]), (atOnce, ["first", "nope", "last"]), (neighbour, []),
         ] {

@@ -30,7 +30,7 @@ final class GoNodePeer {
         let requests = Mutex<[Request]>([])
         let answer: Mutex<Answer>
         let isEnded = Mutex(false)
-        let silence = Mutex(Silence.none)
+        let age = Mutex(Silence.none)
 
         init(_ answer: @escaping Answer) { self.answer = Mutex(answer) }
     }
@@ -61,9 +61,9 @@ final class GoNodePeer {
                 return shared.answer.withLock { $0 }(request)
             }
             while !shared.isEnded.withLock({ $0 }) {
-                let isSilent = shared.silence.withLock { silence in
-                    if silence == .wanted { silence = .kept }
-                    return silence == .kept
+                let isSilent = shared.age.withLock { age in
+                    if age == .wanted { age = .kept }
+                    return age == .kept
                 }
                 if isSilent {
                     _ = poll(nil, 0, 10)
@@ -89,8 +89,8 @@ final class GoNodePeer {
     /// Takes connections and requests, as the system does for it, and says nothing any more when
     /// this returns.
     func stopAnswering() {
-        shared.silence.withLock { $0 = .wanted }
-        _ = eventually { shared.silence.withLock { $0 } == .kept }
+        shared.age.withLock { $0 = .wanted }
+        _ = eventually { shared.age.withLock { $0 } == .kept }
     }
 
     /// From now on; nil: as before.

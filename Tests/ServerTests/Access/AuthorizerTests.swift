@@ -118,7 +118,7 @@ import Testing
     @Test mutating func `a wait goes on without the apps that the caller may not read`() throws {
         let wait = try query("secret", "open", waits: true)
         let allowed = allows([wait])
-        #expect(allowed == [true] && batch.askedApps.map(\.isHidden) == [false, true, false])
+        #expect(allowed == [true] && batch.askedApps.map(\.isDenied) == [false, true, false])
     }
 
     @Test

@@ -82,14 +82,14 @@ import Testing
         func mayRead(_ remote: String, _ env: String, _ appid: String) throws -> Bool {
             principals.principal(Credentials(remote: remote), at: 0).mayRead(try app(env, appid))
         }
-        #expect(principals.hidesApps)
+        #expect(principals.deniesApps)
         #expect(try mayRead("10.2.0.1", "prod", "pay.api"))
         #expect(try mayRead("10.2.0.1", "prod", "shop.api"))
         #expect(try !mayRead("10.2.0.1", "dev", "pay.api"))
         #expect(try mayRead("10.2.3.1", "dev", "pay.api"), "one of its tables has no limit")
         #expect(try !mayRead("10.3.0.1", "prod", "pay.api"))
         #expect(try mayRead("10.3.0.1", "prod", "infra.discovery"))
-        #expect(try !read("[shop]\nwrite = []\n").hidesApps)
+        #expect(try !read("[shop]\nwrite = []\n").deniesApps)
     }
 
     @Test func `who leaves out its token does not read more than with it`() throws {

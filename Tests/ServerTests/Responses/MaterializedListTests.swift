@@ -62,7 +62,8 @@ import Testing
         case (0..<4, let known?): try rig.cancel(known.key)
         case (4..<6, let known?): try rig.commit(.crash(any([health, health, nil])), to: known.key)
         case (6, let known?):
-            try rig.commit(.check(nil, isHidden: !known.isHidden, news: nil), to: known.key)
+            try rig.commit(
+                .check(nil, isPastRemoveAfter: !known.isUnlisted, news: nil), to: known.key)
         case (7, let known?): try rig.commit(.drain(isOn: !known.isDrained), to: known.key)
         case (8, let known?):
             // Only the times change.

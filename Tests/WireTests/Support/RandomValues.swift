@@ -108,7 +108,7 @@ struct RandomValues {
             }
         return Record(
             key: key, version: version(), kind: kind, origin: chance(20) ? [] : name(),
-            silence: duration())
+            age: duration())
     }
 
     private mutating func milliseconds() -> TimeSpan {
@@ -122,7 +122,7 @@ struct RandomValues {
             let range = ByteRange(start: changes.bytes.count, count: packed.count)
             changes.bytes += packed
             changes.renewals.append(
-                Changes.Renewal(key: range, version: version(), silence: milliseconds()))
+                Changes.Renewal(key: range, version: version(), age: milliseconds()))
         }
         changes.records = list(4) { $0.record() }
         return changes
@@ -153,7 +153,7 @@ struct RandomValues {
         var reply = ChangesReply()
         reply.wanted = list(4) { $0.number(UInt32.self) }
         reply.heard = list(4) {
-            ChangesReply.Heard(renewal: $0.number(UInt32.self), silence: $0.milliseconds())
+            ChangesReply.Heard(renewal: $0.number(UInt32.self), age: $0.milliseconds())
         }
         reply.newer = list(3) { $0.record() }
         reply.refused = list(3) { $0.key() }
@@ -176,7 +176,7 @@ struct RandomValues {
             version: version(), time: time(), origin: chance(50) ? [] : name(),
             author: ClientIdentity(
                 address: chance(50) ? "" : String(decoding: name(), as: UTF8.self)),
-            silence: duration(), text: chance(50) ? [] : name())
+            age: duration(), text: chance(50) ? [] : name())
     }
 
     mutating func reply() -> ExchangeReply {

@@ -86,7 +86,7 @@ struct InstanceStory {
             story.isSelfPreserving
             ? "but is kept: too many instances miss their heartbeats" : "and will be evicted soon"
         let overdue =
-            "It has sent no heartbeat for \(instance.silentMilliseconds / 1000) s, \(fate)."
+            "It has sent no heartbeat for \(instance.ageMilliseconds / 1000) s, \(fate)."
         let checking =
             instance.checks?.isEmpty == true
             ? "It is not checked." : instance.checker.map { "\($0) checks it." }
@@ -120,7 +120,7 @@ struct InstanceStory {
             let author = last.actor ?? "its client"
             return "\(hostname) is gone because \(author) deregistered it at \(time)."
         case .evicted:
-            let seconds = last.time.nanoseconds / 1_000_000_000 - last.silentMilliseconds / 1_000
+            let seconds = last.time.nanoseconds / 1_000_000_000 - last.ageMilliseconds / 1_000
             let heard = LocalTime.text(Int(seconds))
             return "\(hostname) is gone because it stopped renewing at \(heard)."
         default: return "\(hostname) is not registered because it was refused: \(last.text)."

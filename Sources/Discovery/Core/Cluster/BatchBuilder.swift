@@ -80,8 +80,8 @@ struct BatchBuilder {
             }
             // Asks whether the peer has heard an overdue client since. Renewals go behind the
             // records, so the peer knows the instance by then.
-            if record.silence >= overdueAfter, let slot = records.registry.find(key),
-                record.silence >= records.leases.overdueAfter(of: slot)
+            if record.age >= overdueAfter, let slot = records.registry.find(key),
+                record.age >= records.leases.overdueAfter(of: slot)
             {
                 peer.renewals.append(slot, as: .heartbeat, within: .zero, at: now)
             }
@@ -131,7 +131,7 @@ struct BatchBuilder {
         let packed = instance.key.packed
         var renewal = Changes.Renewal(
             key: ByteRange(start: batch.changes.bytes.count, count: packed.count),
-            version: instance.version, silence: age)
+            version: instance.version, age: age)
         // A query needs its key, because the peer may hold a newer version or a tombstone.
         if usesDigests, age < min(records.leases.overdueAfter(of: slot), Changes.Renewal.ageMax) {
             renewal.digest = instance.digest

@@ -43,11 +43,11 @@ extension Cluster {
             return false
         }
         if peers[peer].target != nil || peers[peer].pacing.isCopying(at: now) { return true }
-        if peers[peer].isWitness, comparesObservations(with: peer), hasManyOverdue(records) {
+        if peers[peer].checksIndirectly, comparesObservations(with: peer), hasManyOverdue(records) {
             return true
         }
         // At the end of a partition the nodes return one by one.
-        return peers[peer].isWitness && peers.contains(where: \.isMissed)
+        return peers[peer].checksIndirectly && peers.contains(where: \.isMissed)
             && now >= peers[peer].link.upSince + Self.reconnectionTime
     }
 

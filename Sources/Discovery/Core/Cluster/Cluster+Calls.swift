@@ -14,8 +14,8 @@ extension Cluster {
     /// The part of a response that the cluster leaves to its owner.
     enum Response {
         case changes(ChangesReply, to: Changes)
-        case testimonies([Testimony])
-        case conclusions(ConclusionPage)
+        case checkResponses([IndirectCheckResponse])
+        case zoneResults(ZoneResultPage)
         /// For `finishSync`.
         case sync(SyncRequest, ExchangeReply)
     }
@@ -47,17 +47,21 @@ extension Cluster {
     func messageBytes(to peer: PeerIndex) -> Int { peers[peer.index].link.batchBytes(settings) }
 
     /// Inquiries give way to a backlog. They keep the least window, because they decide on traffic.
-    func inquiryBytes(to peer: PeerIndex, at now: Instant) -> Int {
+    func checkRequestBytes(to peer: PeerIndex, at now: Instant) -> Int {
         let isBusy = isDistant(peer.index) && isLinkBusy(to: peer.index, at: now)
         return min(messageBytes(to: peer), isBusy ? PeerLink.windowMin : .max)
     }
 
     /// One message about checks is under way to a peer at a time.
-    mutating func mayInquire(at peer: PeerIndex) -> Bool { peers[peer.index].inquiry == nil }
+    mutating func mayAskToCheck(at peer: PeerIndex) -> Bool {
+        peers[peer.index].checkRequest == nil
+    }
 
-    mutating func inquire(_ message: Exchange, size: Int, at peer: PeerIndex, in step: inout Step) {
+    mutating func askToCheck(
+        _ message: Exchange, size: Int, at peer: PeerIndex, in step: inout Step
+    ) {
         let flight = call(peer.index, message, in: &step)
-        peers[peer.index].inquiry = (flight, size)
+        peers[peer.index].checkRequest = (flight, size)
     }
 
     mutating func noteDelivery(
@@ -170,16 +174,18 @@ extension Cluster {
             let batch = peers[peer].batches.remove(at: position)
             return conclude(batch, to: peer, outcome, registry, in: &step)
         }
-        if let (flight, size) = peers[peer].inquiry, flight.call == call {
-            peers[peer].inquiry = nil
-            if size == 0, case .answered(.conclusions(let page)) = outcome {
-                let size = page.conclusions.reduce(0) { $0 + $1.sizeEstimate }
+        if let (flight, size) = peers[peer].checkRequest, flight.call == call {
+            peers[peer].checkRequest = nil
+            if size == 0, case .answered(.zoneResults(let page)) = outcome {
+                let size = page.zoneResults.reduce(0) { $0 + $1.sizeEstimate }
                 if size > 0 { noteDelivery(of: size, by: flight, to: peer, at: step.now) }
-                return .conclusions(page)
+                return .zoneResults(page)
             }
             if size > 0 { noteDelivery(of: size, by: flight, to: peer, at: step.now) }
-            guard case .answered(.testimonies(let all)) = outcome else { return .testimonies([]) }
-            return .testimonies(all)
+            guard case .answered(.checkResponses(let all)) = outcome else {
+                return .checkResponses([])
+            }
+            return .checkResponses(all)
         }
         if let page = peers[peer].round?.takePage(of: call) {
             conclude(page, to: peer, outcome, registry, in: &step)
@@ -227,7 +233,7 @@ extension Cluster {
     ) {
         peers[peer].statistics.callsFailed += 1
         peers[peer].statistics.divergent = 0
-        (peers[peer].sync, peers[peer].inquiry) = (nil, nil)
+        (peers[peer].sync, peers[peer].checkRequest) = (nil, nil)
         // Another announced node may take the place of an address that has never responded.
         if refusedCount > 0, peers[peer].state == .unknown { areMembersStale = true }
         requeueBatches(of: peer, registry, in: &step)

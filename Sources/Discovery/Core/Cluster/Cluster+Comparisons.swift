@@ -93,7 +93,7 @@ extension Cluster {
         _ round: SyncRound, fetching health: [UInt16], with peer: Int, _ registry: Registry
     ) {
         (peers[peer].statistics.skipped, peers[peer].round) = (0, round)
-        guard peers[peer].isWitness else { return }
+        guard peers[peer].checksIndirectly else { return }
         let wantsAll = address.isEmpty || peers[peer].missesThisNode
         peers[peer].round?.buckets.insert(
             contentsOf: wantsAll ? [registry.healthBucket] : health, at: 0)

@@ -50,7 +50,8 @@ extension Cluster {
         if let own {
             nodes.members.append(
                 .init(
-                    id: id, zone: ownZone, address: address, isWitness: true, callsThisNode: true,
+                    id: id, zone: ownZone, address: address, checksIndirectly: true,
+                    callsThisNode: true,
                     steadiness: own))
         }
         let able = others.map { peers[$0] }.filter { !$0.gaps.contains(.health) }
@@ -59,7 +60,7 @@ extension Cluster {
         func isSpare(_ peer: Peer) -> Bool {
             peer.zone == zone
                 || able.contains {
-                    $0.zone == peer.zone && $0.isWitness
+                    $0.zone == peer.zone && $0.checksIndirectly
                         && $0.link.wasSettled(at: peer.link.upSince)
                 }
         }
@@ -71,9 +72,10 @@ extension Cluster {
             if peer.link.isFlapping, isSpare(peer) { continue }
             nodes.members.append(
                 .init(
-                    id: id, zone: zone, address: peer.address, isWitness: peer.isWitness,
+                    id: id, zone: zone, address: peer.address,
+                    checksIndirectly: peer.checksIndirectly,
                     callsThisNode: !peer.missesThisNode, steadiness: steadiness(of: peer),
-                    hasConclusionLog: peer.capabilities.contains(.summary),
+                    hasZoneResultLog: peer.capabilities.contains(.summary),
                     missedZones: (peer.outlook?.missedZones ?? []).map { Roster.zone($0.utf8.span) }
                 ))
         }

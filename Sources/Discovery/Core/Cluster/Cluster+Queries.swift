@@ -37,7 +37,7 @@ extension Cluster {
         now: Instant
     ) {
         let (isTarget, there) = (peers[peer].target != nil, Array(peers[peer].zone.utf8))
-        guard isTarget || peers[peer].isWitness && !lags(peer, at: now) else { return }
+        guard isTarget || peers[peer].checksIndirectly && !lags(peer, at: now) else { return }
         let remote = slots.isEmpty ? [] : zones.dropFirst()
         for slot in slots {
             let home = leases.zone(of: slot)

@@ -74,7 +74,7 @@ extension Cluster {
         for peer in peers.indices {
             peers[peer].renewals.remove(slot)
             peers[peer].resends.records.remove(slot)
-            peers[peer].resends.verdicts.remove(slot)
+            peers[peer].resends.reports.remove(slot)
         }
     }
 

@@ -46,7 +46,7 @@ extension Cluster {
             report.isRefusing = peer.isRefusing
             report.isConfigured = peer.isConfigured
             report.statistics = peer.statistics
-            report.silence = peer.lastAnswered.map { max(.zero, now - $0) }
+            report.age = peer.lastAnswered.map { max(.zero, now - $0) }
             report.kind = PeerReport.Kind(peer.node, peer.gaps)
             report.version = peer.node == nil ? nil : peer.version
             (report.roundTrip, report.clockOffset) = (peer.link.roundTrip, peer.clockOffset)

@@ -21,12 +21,12 @@ extension Cluster {
             peers[peer].resends.add(buckets: ObservationKind.overdue.buckets)
         }
         guard peers[peer].target != nil, !peers[peer].gaps.contains(.health) else { return }
-        if !isFound, !records.verdicts.isEmpty {
+        if !isFound, !records.crashReports.isEmpty {
             peers[peer].resends.add(buckets: ObservationKind.crash.buckets)
         }
         // A store has no times of heartbeats. Without them, a peer that has started would keep a
         // recovered instance out until its next heartbeat.
-        if peers[peer].isWitness, exchange(&peers[peer].lacksHeartbeats, with: false) {
+        if peers[peer].checksIndirectly, exchange(&peers[peer].lacksHeartbeats, with: false) {
             peers[peer].resends.sweep.begin(count: records.registry.slots.count)
         }
     }
@@ -34,7 +34,7 @@ extension Cluster {
     /// Sends the record again, for what only nodes that make checks can use.
     mutating func replicateToCheckers(_ slot: Slot, at now: Instant) {
         for peer in peers.indices
-        where peers[peer].target != nil && peers[peer].capabilities.contains(.witness) {
+        where peers[peer].target != nil && peers[peer].capabilities.contains(.indirectChecks) {
             peers[peer].resends.records.append(slot, since: now)
         }
     }
@@ -71,7 +71,7 @@ extension Cluster {
             work -= slots.count
             switch ObservationKind.of(bucket: bucket) {
             case .report: for slot in slots { peers[peer].resends.records.append(slot, since: now) }
-            case .crash: for slot in slots { peers[peer].resends.verdicts.append(slot, since: now) }
+            case .crash: for slot in slots { peers[peer].resends.reports.append(slot, since: now) }
             case .overdue:
                 queryRenewals(of: slots, at: peer, ownZoneAs: .query, records.leases, now: now)
             }
@@ -92,7 +92,7 @@ extension Cluster {
             peers[peer].outbox.writeCount <= settings.outboxMax / 2
         else { return }
         for _ in 0..<max(1, min(settings.batchCountMax, settings.outboxMax) / 8) {
-            if let (slot, _) = peers[peer].resends.verdicts.popFirst() {
+            if let (slot, _) = peers[peer].resends.reports.popFirst() {
                 peers[peer].outbox.append(registry[slot].key.health, as: .repair, since: now)
             }
             if let (slot, _) = peers[peer].resends.records.popFirst() {

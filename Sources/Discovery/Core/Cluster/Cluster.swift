@@ -153,12 +153,14 @@ struct Cluster {
     /// Whether a peer takes the higher version, whatever register that rests on.
     var hasPeersWithoutAmendments: Bool {
         others.contains {
-            peers[$0].lastAnswered != nil && !peers[$0].capabilities.contains(.witness)
+            peers[$0].lastAnswered != nil && !peers[$0].capabilities.contains(.indirectChecks)
         }
     }
 
     /// Whether a peer may be unable to read the newer kinds of checks, also one not heard yet.
-    var needsCheckStandIns: Bool { others.contains { !peers[$0].capabilities.contains(.witness) } }
+    var needsCheckStandIns: Bool {
+        others.contains { !peers[$0].capabilities.contains(.indirectChecks) }
+    }
 
     /// False if every peer is known to be a bilibili node.
     var mayHaveOwnPeer: Bool { others.contains { !peers[$0].gaps.contains(.exchange) } }
@@ -200,7 +202,7 @@ struct Cluster {
 
     /// The zones that no reachable peer reaches either, as far as the peers have said.
     func unreachedZones() -> [LostZones.Unreached] {
-        let reporters = peers.filter(\.isWitness).compactMap(\.outlook)
+        let reporters = peers.filter(\.checksIndirectly).compactMap(\.outlook)
         return missedZones.filter { name in reporters.allSatisfy { $0.missedZones.contains(name) } }
             .map { name in
                 LostZones.Unreached(

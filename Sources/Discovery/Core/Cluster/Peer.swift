@@ -96,7 +96,7 @@ struct Peer {
     var sync: SyncRequest?
     /// The `DigestGroups` that have differed in the running comparison, and when to ask for them.
     var differing: (groups: UInt64, due: Instant)?
-    var inquiry: (flight: PeerLink.Flight, size: Int)?
+    var checkRequest: (flight: PeerLink.Flight, size: Int)?
     var round: SyncRound?
     var pacing = RepairPacing()
     var statistics = PeerStatistics()
@@ -149,7 +149,7 @@ struct Peer {
     }
 
     /// Whether the peer is reachable, and responds to inquiries.
-    var isWitness: Bool { isReachable && capabilities.contains(.witness) }
+    var checksIndirectly: Bool { isReachable && capabilities.contains(.indirectChecks) }
 
     /// False while it is unknown what the peer is.
     func lacks(_ capability: Capabilities) -> Bool {
@@ -158,7 +158,7 @@ struct Peer {
 
     func awaits(_ call: UInt64) -> Bool {
         batches.contains { $0.flight.call == call } || sync?.flight.call == call
-            || inquiry?.flight.call == call || round?.awaits(call) == true
+            || checkRequest?.flight.call == call || round?.awaits(call) == true
     }
 
     /// Whether the call is a ping or a digest, in which a peer can find nothing to object to.

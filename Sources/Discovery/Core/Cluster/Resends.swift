@@ -2,7 +2,7 @@
 /// the outbox. They are slots and not keys, so there are never more of them than instances.
 struct Resends {
     var records = SlotQueue()
-    var verdicts = SlotQueue()
+    var reports = SlotQueue()
     /// Buckets of observations whose slots are still to be queued.
     var buckets = BitSet()
     /// Finds the open ports and the heartbeats of TTL checks, for a peer that has started.
@@ -12,7 +12,7 @@ struct Resends {
     var tombstonesFor: NodeID?
 
     @inline(__always)
-    var count: Int { records.count + verdicts.count }
+    var count: Int { records.count + reports.count }
     @inline(__always)
     var isGathering: Bool { !buckets.isEmpty || sweep.isRunning }
 

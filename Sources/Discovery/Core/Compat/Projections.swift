@@ -61,9 +61,9 @@ struct HealthDecoding {
     init?(_ record: Record, _ state: Record.State, held: Instance?, wasEvicted: Bool) {
         (self.record, self.state, statusAsSent) = (record, state, state.status)
         marked = self.state.removeHealthMark()
-        if marked == .critical, state.health?.state != .critical, state.silenceReport == nil {
+        if marked == .critical, state.health?.state != .critical, state.timeoutReport == nil {
             if let held, held.isCritical {
-                (self.record.silence, self.state.registered) = (Record.noHeartbeat, held.registered)
+                (self.record.age, self.state.registered) = (Record.noHeartbeat, held.registered)
             } else if wasEvicted, Declarations(self.state.content).lifetime != .permanent {
                 return nil
             }
@@ -101,7 +101,7 @@ struct DrainDecoding {
         if let held,
             record.version.isOfSameWrite(as: held.version)
         {
-            (self.record.silence, state.registered) = (Record.noHeartbeat, held.registered)
+            (self.record.age, state.registered) = (Record.noHeartbeat, held.registered)
         }
         self.record.kind = .instance(state)
     }
@@ -120,7 +120,7 @@ struct DrainDecoding {
         return Record(
             key: record.key.drain, version: mark.begin.advanced(by: -1), kind: .rule(drain),
             origin: origin,
-            silence: age)
+            age: age)
     }
 
     func needsReissue(of held: Instance) -> Bool {

@@ -13,7 +13,7 @@ extension CheckTable {
         _ all: [DirectChecker.Progress], of index: Int, in step: inout Step
     ) -> Bool {
         let entry = self[index]
-        let answers = all.filter { $0.outcome != nil && $0.outcome != .silent }
+        let answers = all.filter { $0.outcome != nil && $0.outcome != .timedOut }
         guard let state = answers.compactMap(\.outcome?.severity).max(),
             let worst = answers.first(where: { $0.outcome?.severity == state })
         else { return false }
@@ -22,7 +22,7 @@ extension CheckTable {
         let isKept = held == .critical && answers.contains { $0.outcome == .skipped }
         let isComplete = answers.count == all.count && !isKept
         let results = zip(all, entry.results).map { progress, held in
-            guard let outcome = progress.outcome, outcome != .silent else { return held }
+            guard let outcome = progress.outcome, outcome != .timedOut else { return held }
             let isKept = outcome == .skipped && held.state == .critical
             return CheckResult(isKept ? .critical : outcome.severity, progress.reason)
         }
@@ -34,7 +34,7 @@ extension CheckTable {
         } else if isNews(results, to: entry, at: step.now), let shown = results.worst {
             report(held, shown.reason, results, of: index, in: &step)
         } else {
-            return worst.finding == .failing && entry.acceptedState == .critical
+            return worst.status == .failing && entry.acceptedState == .critical
         }
         return false
     }
@@ -124,15 +124,15 @@ extension CheckTable {
         in step: inout Step
     ) {
         let entry = self[index]
-        let claim: Finding = entry.latestState == .critical ? .failing : .passing
+        let claim: CheckStatus = entry.latestState == .critical ? .failing : .passing
         // Release 1.1 reports an expired TTL as a failure, which a heartbeat refutes.
-        let byTTL: Finding = entry.hasExpiredTTL(heartbeats, at: step.now) ? .failing : .passing
-        switch entry.hasProbe ? round.newFinding(of: entry.checks) : byTTL {
+        let byTTL: CheckStatus = entry.hasExpiredTTL(heartbeats, at: step.now) ? .failing : .passing
+        switch entry.hasProbe ? round.newStatus(of: entry.checks) : byTTL {
         case claim: acceptLatest(of: index, in: &step)
         case .passing, .failing: break
-        case .silent where claim == .passing: break
+        case .timedOut where claim == .passing: break
         // No run can tell. Then the report that was made last counts, whatever its version.
-        case .silent, .pending, .unable:
+        case .timedOut, .pending, .unable:
             guard mayGiveUp, round.isAllNew,
                 entry.latest?.reported ?? .min >= entry.accepted?.reported ?? .min
             else { return }

@@ -4,7 +4,8 @@ extension CheckTable {
     /// Shows the time-out with the latest reason. `findings`: those of the agreement's round.
     mutating func show(
         _ listing: Timeout.Listing, began: Instant, isOfMass: Bool,
-        by agreement: Suspicion.Agreement, _ findings: [Finding], of index: Int, in step: inout Step
+        by agreement: Suspicion.Agreement, _ statuses: [CheckStatus], of index: Int,
+        in step: inout Step
     ) {
         let entry = self[index]
         let state: Health.State = listing == .out ? .critical : .warning
@@ -15,8 +16,8 @@ extension CheckTable {
         health.setResults(
             entry.checks.enumerated().map { position, check in
                 if position == agreement.check { return CheckResult(state, health.reason) }
-                switch position < findings.count ? findings[position] : .pending {
-                case .silent: return CheckResult(state, .silent(check))
+                switch position < statuses.count ? statuses[position] : .pending {
+                case .timedOut: return CheckResult(state, .timedOut(check))
                 case .pending, .unable: return same?.health.result(of: position) ?? .passing
                 case .passing, .failing: return .passing
                 }
@@ -30,7 +31,7 @@ extension CheckTable {
         let timeout = Timeout(
             health: health, check: agreement.check, listing: listing, began: began,
             firstOut: firstOut, isOfMass: isOfMass,
-            hiddenAt: same?.hiddenAt)
+            unlistedAt: same?.unlistedAt)
         if same?.health == health { return update(index) { $0.timeout = timeout } }
         set(timeout, of: index, in: &step)
     }
@@ -40,18 +41,18 @@ extension CheckTable {
     }
 
     /// Takes what the nodes find together at the port of an overdue instance.
-    mutating func takePortFinding(_ finding: Finding, of index: Int, in step: inout Step) {
+    mutating func takePortStatus(_ status: CheckStatus, of index: Int, in step: inout Step) {
         let old = self[index]
         var port = old.port
         let reason = Reason.portRefuses(old.checks[0].port)
         let refusal = Health(.critical, reason: reason, observer: origin, since: step.version)
-        port?.take(finding, refusal: .init(health: refusal, reported: step.now))
-        guard port?.finding != old.port?.finding else { return }
+        port?.take(status, refusal: .init(health: refusal, reported: step.now))
+        guard port?.status != old.port?.status else { return }
         show(index, in: &step) { $0.port = port }
     }
 
     /// Takes over the time-out that another node has found, or this node before its restart.
-    mutating func adopt(_ report: SilenceReport, for index: Int, in step: inout Step) {
+    mutating func adopt(_ report: TimeoutReport, for index: Int, in step: inout Step) {
         let entry = self[index]
         guard entry.timeout == nil, entry.canTimeOut, entry.checks.indices.contains(report.check),
             report.health.state == .critical
@@ -62,15 +63,15 @@ extension CheckTable {
                 health: report.health, check: report.check, listing: .out, began: since,
                 firstOut: since, isOfMass: report.isOfMassTimeout)
         }
-        hideIfDue(index, in: &step)
+        unlistIfDue(index, in: &step)
     }
 
-    mutating func hideIfDue(_ index: Int, in step: inout Step) {
+    mutating func unlistIfDue(_ index: Int, in step: inout Step) {
         let entry = self[index]
-        guard entry.hiding ?? .max <= step.now else { return }
+        guard entry.unlistingDue ?? .max <= step.now else { return }
         let endpoint = endpoint(of: entry.key, entry.firstAddress, entry.source)
-        show(index, in: &step) { $0.timeout?.hiddenAt = endpoint }
-        step.log(.hidden(entry.key))
+        show(index, in: &step) { $0.timeout?.unlistedAt = endpoint }
+        step.log(.unlisted(entry.key))
     }
 
     /// A new process has all of `remove_after` to come up.
@@ -80,7 +81,7 @@ extension CheckTable {
         show(index, in: &step) {
             $0.timeout?.firstOut = now.monotonic
             $0.timeout?.health.since = RecordVersion(at: now.wall)
-            $0.timeout?.hiddenAt = nil
+            $0.timeout?.unlistedAt = nil
         }
     }
 
@@ -94,7 +95,7 @@ extension CheckTable {
             self.endpoint(of: instance.key, instance.content.addresses.first ?? [], source)
         }
         let taken = endpoint(of: registry[slot], source)
-        guard case let indices = indices(hiddenAt: taken), indices.count == 1 else { return nil }
+        guard case let indices = indices(unlistedAt: taken), indices.count == 1 else { return nil }
         let entry = self[indices[0]]
         let app = registry.app(of: entry.slot)
         let isProbed = entry.timeout.map { entry.checks[$0.check].kind != .ttl } == true

@@ -5,7 +5,7 @@
 struct CheckTable {
     enum Action {
         /// Consumers are to see this. `Health`: nil if the checks pass. `news`: for the history.
-        case show(Slot, Health?, isHidden: Bool, news: Health?)
+        case show(Slot, Health?, isPastRemoveAfter: Bool, news: Health?)
         /// The record of the instance has changed, although its version has not.
         case persist(Slot)
         case replicate(Slot)
@@ -23,7 +23,7 @@ struct CheckTable {
 
     let hash: ByteHash
     let ownZone: UInt64
-    private(set) var conclusions: ConclusionLog
+    private(set) var zoneResults: ZoneResultLog
     /// host:port of this node; empty until it listens.
     private(set) var origin: [UInt8] = []
     private(set) var entries: [CheckedInstance?] = []
@@ -34,8 +34,8 @@ struct CheckTable {
     private(set) var keptByApp: [AppKey: Int] = [:]
     /// The same for instances with declared checks.
     private(set) var keptByZone: [UInt64: Int] = [:]
-    /// By `Timeout.hiddenAt`.
-    private var hidden: [UInt64: [Int]] = [:]
+    /// By `Timeout.unlistedAt`.
+    private var unlisted: [UInt64: [Int]] = [:]
     /// The time-outs that failing open lists, or still may.
     private(set) var undecided = BitSet()
     /// The instances that are out, or whose last report is not a pass.
@@ -50,7 +50,7 @@ struct CheckTable {
     /// Checks, not instances. Implicit checks are only in the first.
     private(set) var checkCount = 0
     private(set) var declaredCount = 0
-    private(set) var ownedCount = 0
+    private(set) var ownCheckCount = 0
     private(set) var overduePortCount = 0
     /// Instances with a TTL check. Without any, no heartbeat is looked up here.
     private(set) var ttlCount = 0
@@ -58,7 +58,7 @@ struct CheckTable {
 
     init(id: NodeID, zone: String, hashSeed: UInt64) {
         (hash, ownZone) = (ByteHash(seed: hashSeed), Roster.zone(zone.utf8.span))
-        conclusions = ConclusionLog(id: id)
+        zoneResults = ZoneResultLog(id: id)
     }
 
     mutating func announce(_ address: String) { origin = Array(address.utf8) }
@@ -67,14 +67,14 @@ struct CheckTable {
 
     @inline(__always)
     var isEmpty: Bool { checkCount == 0 }
-    var byteCount: Int { checkCount * Self.checkBytes + headerBytes + conclusions.byteCount }
+    var byteCount: Int { checkCount * Self.checkBytes + headerBytes + zoneResults.byteCount }
     /// What counts against the limit for instances. A store of a release without implicit checks
     /// must still fit.
     var declaredBytes: Int { declaredCount * Self.checkBytes + headerBytes }
-    var hasHidden: Bool { !hidden.isEmpty }
-    var hiddenIndices: [Int] { hidden.values.joined().sorted() }
+    var hasUnlisted: Bool { !unlisted.isEmpty }
+    var unlistedIndices: [Int] { unlisted.values.joined().sorted() }
 
-    func indices(hiddenAt endpoint: UInt64) -> [Int] { hidden[endpoint] ?? [] }
+    func indices(unlistedAt endpoint: UInt64) -> [Int] { unlisted[endpoint] ?? [] }
 
     @inline(__always)
     func index(of slot: Slot) -> Int? { isEmpty ? nil : indices[slot] }
@@ -85,7 +85,7 @@ struct CheckTable {
         -> [Slot]
     {
         indices.compactMap { index in
-            guard let entry = entries[index], entry.isOwned,
+            guard let entry = entries[index], entry.isOwnCheck,
                 let left = entry.ttlLeft(heartbeats, at: now)
             else {
                 return nil
@@ -116,7 +116,7 @@ struct CheckTable {
         count(self[index], at: index, by: -1)
         reports.remove(self[index].slot)
         if self[index].isDown, self[index].zone == ownZone {
-            conclusions.append(self[index].key, isDown: false)
+            zoneResults.append(self[index].key, isDown: false)
         }
         (indices[self[index].slot], entries[index]) = (nil, nil)
         vacant.append(index)
@@ -129,7 +129,7 @@ struct CheckTable {
         let before = (entry.timeout?.health, entry.port?.refusal?.reported)
         change(&entry)
         if entry.zone == ownZone, before != (entry.timeout?.health, entry.port?.refusal?.reported) {
-            conclusions.append(entry.key, isDown: entry.isDown)
+            zoneResults.append(entry.key, isDown: entry.isDown)
         }
         count(entry, at: index, by: 1)
         entries[index] = entry
@@ -141,10 +141,10 @@ struct CheckTable {
         let old = self[index]
         update(index, change)
         let entry = self[index]
-        if entry.isOwned, entry.hasFailed, !old.hasFailed { newlyFailed.append(entry.slot) }
+        if entry.isOwnCheck, entry.hasFailed, !old.hasFailed { newlyFailed.append(entry.slot) }
         let shown = entry.state == .passing ? nil : entry.health
         let news = news(from: old, to: entry, in: step)
-        request(.show(entry.slot, shown, isHidden: entry.isHidden, news: news))
+        request(.show(entry.slot, shown, isPastRemoveAfter: entry.isPastRemoveAfter, news: news))
         if entry.states == old.states { return }
         let health = entry.health ?? Health(.passing, reason: .none, observer: [], since: .zero)
         step.log(.checksChanged(entry.key, health))
@@ -164,7 +164,7 @@ struct CheckTable {
         if let report = new.accepted?.health, report != old.accepted?.health {
             return Health(new.state, reason: reason, observer: report.observer, since: report.since)
         }
-        guard old.isOwned, old.created != step.now else { return nil }
+        guard old.isOwnCheck, old.created != step.now else { return nil }
         return Health(
             new.state, reason: reason, observer: shown?.observer ?? origin, since: step.version)
     }
@@ -183,7 +183,7 @@ struct CheckTable {
         let declared = entry.isImplicit ? 0 : sign * entry.checks.count
         checkCount += sign * entry.checks.count
         declaredCount += declared
-        if entry.isOwned { ownedCount += declared }
+        if entry.isOwnCheck { ownCheckCount += declared }
         if entry.port != nil { overduePortCount += sign }
         if entry.hasTTL { ttlCount += sign }
         headerBytes += sign * entry.headers.byteCount
@@ -196,10 +196,10 @@ struct CheckTable {
         if entry.state != .critical, !entry.key.isOfMachine {
             keptByApp.add(sign, to: entry.key.app)
         }
-        guard let endpoint = timeout.hiddenAt else { return }
-        if sign > 0 { return hidden[endpoint, default: []].append(index) }
-        hidden[endpoint]?.removeAll { $0 == index }
-        if hidden[endpoint]?.isEmpty == true { hidden[endpoint] = nil }
+        guard let endpoint = timeout.unlistedAt else { return }
+        if sign > 0 { return unlisted[endpoint, default: []].append(index) }
+        unlisted[endpoint]?.removeAll { $0 == index }
+        if unlisted[endpoint]?.isEmpty == true { unlisted[endpoint] = nil }
     }
 
     // MARK: Output

@@ -46,7 +46,7 @@ struct CheckedInstance {
     var port: OverduePort?
 
     /// Whether this is the checking node, which reports the results.
-    var isOwned = false
+    var isOwnCheck = false
     /// Whether this node runs the checks without being asked.
     var isWatched = false
 
@@ -67,7 +67,7 @@ struct CheckedInstance {
     var probing: Liveness.Observations.Probing {
         if failure != nil { return .fails }
         if timeout != nil { return .timesOut }
-        if let port { return port.finding == .unable ? .impossible : .answers }
+        if let port { return port.status == .unable ? .impossible : .answers }
         // A warning is surely an answer only if it is for status 429.
         let isSkipped = acceptedState == .warning && accepted?.health.reason.isOverload != true
         return hasProbe && !isSkipped ? .answers : .impossible
@@ -112,11 +112,11 @@ struct CheckedInstance {
     /// Whether a time-out keeps the instance out of the lists.
     var isOut: Bool { timeout?.listing == .out }
     var outSince: Instant? { isOut ? timeout?.firstOut : nil }
-    var isHidden: Bool { timeout?.hiddenAt != nil }
+    var isPastRemoveAfter: Bool { timeout?.unlistedAt != nil }
 
     /// When the instance is to be hidden; nil if it is not, or is already.
-    var hiding: Instant? {
-        guard let outSince, let removeAfter, !isHidden else { return nil }
+    var unlistingDue: Instant? {
+        guard let outSince, let removeAfter, !isPastRemoveAfter else { return nil }
         return outSince + removeAfter
     }
 
@@ -143,9 +143,9 @@ struct CheckedInstance {
     var awaitsTimeout: Bool { canTimeOut && timeout?.listing ?? .rechecking == .rechecking }
 
     /// Whether a finding of this node is a reason to ask other nodes.
-    func raisesSuspicion(_ finding: Finding) -> Bool {
-        if port != nil { return finding == .silent || finding == .failing }
-        return finding == .silent && (!isImplicit || latest != nil)
+    func raisesSuspicion(_ status: CheckStatus) -> Bool {
+        if port != nil { return status == .timedOut || status == .failing }
+        return status == .timedOut && (!isImplicit || latest != nil)
     }
 
     /// Whether probes have found the service, or still may.
@@ -203,9 +203,9 @@ struct CheckedInstance {
         state.health = latest?.health
         state.healthAge = latest.map { now - $0.reported } ?? .zero
         guard let outSince, let timeout else { return }
-        state.silenceReport = SilenceReport(
+        state.timeoutReport = TimeoutReport(
             health: timeout.health, check: timeout.check, age: now - outSince)
-        state.silenceReport?.isOfMassTimeout = timeout.isOfMass
+        state.timeoutReport?.isOfMassTimeout = timeout.isOfMass
     }
 }
 
@@ -216,17 +216,17 @@ struct OverduePort {
     var hasLeaseEnded: Bool
     /// The last finding that was neither pending nor a time-out. Until the first probe, the
     /// instance is like one that cannot be probed.
-    private(set) var finding = Finding.unable
+    private(set) var status = CheckStatus.unable
     private(set) var refusal: CheckedInstance.Report?
 
     init(hasLeaseEnded: Bool) { self.hasLeaseEnded = hasLeaseEnded }
 
     /// A refusal lasts through time-outs, until a connection is accepted.
-    mutating func take(_ new: Finding, refusal: CheckedInstance.Report) {
-        if new == .passing || (new == .unable && finding != .failing) {
-            (finding, self.refusal) = (new, nil)
-        } else if new == .failing, finding != .failing {
-            (finding, self.refusal) = (new, refusal)
+    mutating func take(_ new: CheckStatus, refusal: CheckedInstance.Report) {
+        if new == .passing || (new == .unable && status != .failing) {
+            (status, self.refusal) = (new, nil)
+        } else if new == .failing, status != .failing {
+            (status, self.refusal) = (new, refusal)
         }
     }
 }
@@ -259,7 +259,7 @@ struct Timeout {
     /// Whether the time-out came during a mass time-out.
     var isOfMass = false
     /// Set while the instance is left out of all lists: the hash of its address.
-    var hiddenAt: UInt64?
+    var unlistedAt: UInt64?
 
     static func isSettled(outSince: Instant?, at now: Instant) -> Bool {
         now - (outSince ?? now) >= settlingTime
@@ -268,10 +268,10 @@ struct Timeout {
 
 extension CheckedInstance {
     /// A testimony with this node's time-out, and no findings yet.
-    func blankTestimony(at now: Instant) -> Testimony {
-        var testimony = Testimony()
-        testimony.outFor = outSince.map { now - $0 }
-        testimony.isOfMassTimeout = timeout?.isOfMass == true
-        return testimony
+    func blankResponse(at now: Instant) -> IndirectCheckResponse {
+        var response = IndirectCheckResponse()
+        response.outFor = outSince.map { now - $0 }
+        response.isOfMassTimeout = timeout?.isOfMass == true
+        return response
     }
 }

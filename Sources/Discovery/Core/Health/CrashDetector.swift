@@ -2,7 +2,7 @@
 ///
 /// The node that hears a client connects to the instance once, and remembers which ports were open.
 /// After a hang-up or a late renewal it connects again. Only a port that was open and now refuses
-/// twice in a row is evidence, which `Verdicts` then holds.
+/// twice in a row is evidence, which `CrashReports` then holds.
 struct CrashDetector {
     /// When an instance is probed first, and once more if it did not listen yet.
     private static let firstProbeDelay = 250 * TimeSpan.millisecond
@@ -27,7 +27,7 @@ struct CrashDetector {
     private var sources: [Slot: Channel.Address] = [:]
     /// Nil: crash detection is off.
     private var rule: ProbeRule?
-    private(set) var verdicts = Verdicts()
+    private(set) var reports = CrashReports()
 
     init(now: Instant) { ports = PortWatches(now: now) }
 
@@ -37,13 +37,13 @@ struct CrashDetector {
     mutating func allow(_ rule: @escaping ProbeRule) { self.rule = rule }
 
     /// If the verdict is wrong, the ports have to prove themselves again before the next one.
-    mutating func hold(_ verdict: Verdicts.Verdict, on key: InstanceKey, at slot: Slot) {
-        verdicts.insert(verdict, on: key, at: slot)
+    mutating func hold(_ crash: CrashReports.Report, on key: InstanceKey, at slot: Slot) {
+        reports.insert(crash, on: key, at: slot)
         forgetPorts(of: slot)
     }
 
     /// Returns whether there was one.
-    mutating func dropVerdict(on slot: Slot) -> Bool { verdicts.remove(slot) }
+    mutating func dropReport(on slot: Slot) -> Bool { reports.remove(slot) }
 
     /// Called when the instance has gone, or may be another process.
     mutating func forgetPorts(of slot: Slot) {
@@ -173,7 +173,7 @@ struct CrashDetector {
         guard isConfirmed(slot, isRefusing: refusing != nil, leases, at: step.now), let refusing
         else { return nil }
         ports.reset(slot)
-        return verdicts[slot] == nil ? .crashed(slot, .portRefuses(refusing)) : nil
+        return reports[slot] == nil ? .crashed(slot, .portRefuses(refusing)) : nil
     }
 
     private mutating func prove(

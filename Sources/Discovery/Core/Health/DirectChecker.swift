@@ -19,13 +19,13 @@ struct DirectChecker {
         /// Whether the last run may have waited for a time-out, or for a name server.
         fileprivate(set) var isSlow = false
 
-        var finding: Finding { streak == 0 ? outcome?.finding ?? .pending : .pending }
+        var status: CheckStatus { streak == 0 ? outcome?.status ?? .pending : .pending }
     }
 
     /// A run that has ended.
     struct Result {
         let index: Int
-        let finding: Finding
+        let status: CheckStatus
         /// Whether the finding has changed, or a node was waiting for this run.
         let isNews: Bool
         /// Whether a probe has had neither an answer nor a refusal.
@@ -70,7 +70,7 @@ struct DirectChecker {
     /// A run borrows only while all reserved files are in use.
     private var reservedInUse = 0
     /// The machines whose last run has timed out. Their other instances probably share that fate.
-    private var silentMachines: Set<UInt64> = []
+    private var timedOutMachines: Set<UInt64> = []
 
     init(settings: NodeSettings, now: Instant) {
         wheel = TimerWheel(tick: 50 * TimeSpan.millisecond, buckets: 2_048, now: now)
@@ -161,7 +161,7 @@ struct DirectChecker {
         for check in self[index].indices {
             if entry.checks[check].kind == .ttl {
                 schedule(index, check, at: now, now: now)
-            } else if progress[index][check].outcome != .silent {
+            } else if progress[index][check].outcome != .timedOut {
                 (progress[index][check].outcome, progress[index][check].streak) = (nil, 0)
             }
         }
@@ -216,7 +216,7 @@ struct DirectChecker {
         -> ProbeLane
     {
         if entry.role == .lease { return .low }
-        if entry.isOwned, !progress.isSlow { return .high }
+        if entry.isOwnCheck, !progress.isSlow { return .high }
         return Timeout.isSettled(outSince: entry.outSince, at: now) ? .low : .normal
     }
 
@@ -226,7 +226,7 @@ struct DirectChecker {
         for _ in 0..<work {
             guard case (var run, let lane)? = queue.pop(at: now) else { return }
             guard serials[run.index] == run.serial else { continue }
-            if lane == .high, silentMachines.contains(run.machine) {
+            if lane == .high, timedOutMachines.contains(run.machine) {
                 queue.append(run, to: .normal)
                 continue
             }
@@ -267,19 +267,19 @@ struct DirectChecker {
         let (entry, began) = (table[run.index], progress[run.index][run.check].due)
         // A pause of this node spoils a time-out. Any other result counts unless it is outdated.
         if step.input.age > .zero, began < listeningSince,
-            result.outcome == .silent || result.outcome == .skipped
+            result.outcome == .timedOut || result.outcome == .skipped
                 || began
                     < max(step.now - PauseDetector.harmlessLength, entry.latest?.reported ?? .min)
         {
             schedule(run.index, run.check, at: step.now, now: step.now)
             return nil
         }
-        if result.outcome == .silent {
+        if result.outcome == .timedOut {
             // Machines that have gone are never removed one by one.
-            if silentMachines.count > table.checkCount { silentMachines = [] }
-            silentMachines.insert(run.machine)
+            if timedOutMachines.count > table.checkCount { timedOutMachines = [] }
+            timedOutMachines.insert(run.machine)
         } else {
-            silentMachines.remove(run.machine)
+            timedOutMachines.remove(run.machine)
         }
         if entry.isImplicit {
             step.journal.statistics.countProbe(result.outcome)
@@ -315,15 +315,15 @@ struct DirectChecker {
             if last.outcome != .passed, isNew(entry, now) { return 3 * TimeSpan.second }
             // The end of a partition brings a permanent instance back without any heartbeat.
             let isMissed = entry.timeout.map { now.monotonic - $0.began < ceiling } == true
-            return entry.role == .permanent && entry.isOwned && isMissed
+            return entry.role == .permanent && entry.isOwnCheck && isMissed
                 ? 5 * TimeSpan.second : usual
         }
         // The checking node keeps its pace up to the ceiling, to notice the end of a partition.
-        guard let since = entry.outSince, !entry.isOwned || now.monotonic - since >= ceiling
+        guard let since = entry.outSince, !entry.isOwnCheck || now.monotonic - since >= ceiling
         else { return usual }
-        guard entry.isHidden else {
+        guard entry.isPastRemoveAfter else {
             let rests =
-                !entry.isOwned && last.finding == .silent
+                !entry.isOwnCheck && last.status == .timedOut
                 && Timeout.isSettled(outSince: since, at: now.monotonic)
             return rests ? usual + Self.rest : usual
         }
@@ -347,7 +347,7 @@ struct DirectChecker {
         let due = isInTime ? last.time + allowed : now + declared.interval
         schedule(index, check, at: due, now: now)
         return count(
-            isInTime ? .passed : .silent, isInTime ? .none : .expired(declared), index, check,
+            isInTime ? .passed : .timedOut, isInTime ? .none : .expired(declared), index, check,
             entry, began: now, at: moment)
     }
 
@@ -367,16 +367,16 @@ struct DirectChecker {
             case _ where new == old: true
             case .failed where isFirst && !entry.isImplicit && isNew(entry, now): true
             // The node that asks has counted already.
-            case .silent where isFirst && !entry.isOwned: true
-            case .skipped where isFirst && !entry.isOwned: true
+            case .timedOut where isFirst && !entry.isOwnCheck: true
+            case .skipped where isFirst && !entry.isOwnCheck: true
             default: abs(after.streak) >= (new > old ? declared.failures : declared.successes)
             }
         if isDecided { (after.outcome, after.streak, after.reason) = (outcome, 0, reason()) }
-        (after.began, after.isSlow) = (began, outcome == .silent || outcome == .skipped)
+        (after.began, after.isSlow) = (began, outcome == .timedOut || outcome == .skipped)
         progress[index][check] = after
         return Result(
-            index: index, finding: after.finding,
-            isNews: after.finding != before.finding || before.began < before.wanted,
+            index: index, status: after.status,
+            isNews: after.status != before.status || before.began < before.wanted,
             isUnanswered: after.isSlow && declared.kind != .ttl)
     }
 

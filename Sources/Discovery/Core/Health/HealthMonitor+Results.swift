@@ -47,7 +47,7 @@ extension HealthMonitor {
         let (index, now) = (result.index, step.now)
         if result.isUnanswered { table.update(index) { $0.failingSince = now } }
         let entry = table[index]
-        if entry.raisesSuspicion(result.finding) { indirect.suspect(index, at: now) }
+        if entry.raisesSuspicion(result.status) { indirect.suspect(index, at: now) }
         if result.isNews { indirect.announceNews(of: index, entry, roster, at: now) }
         guard entry.port == nil, isReporter(of: index) else { return }
         let progress = direct[index]
@@ -72,13 +72,14 @@ extension HealthMonitor {
     /// Whether this node's results count: it is the checking node, or the first in line after nodes
     /// at which the checks time out.
     private func isReporter(of index: Int) -> Bool {
-        if table[index].isOwned { return true }
+        if table[index].isOwnCheck { return true }
         guard let suspicion = indirect[index],
             !direct[index].contains(where: { $0.outcome == .skipped })
         else { return false }
-        let first = roster.owner(of: table[index]) { member in
-            let findings = suspicion.statement(of: member)?.testimony.findings ?? []
-            return member.isWitness && !findings.contains(.silent) && !findings.contains(.unable)
+        let first = roster.checkingNode(of: table[index]) { member in
+            let statuses = suspicion.heard(of: member)?.response.statuses ?? []
+            return member.checksIndirectly && !statuses.contains(.timedOut)
+                && !statuses.contains(.unable)
         }
         return first?.id == roster.ownID
     }
@@ -99,29 +100,30 @@ extension HealthMonitor {
         }
     }
 
-    mutating func hasInquiries(for peer: String) -> Bool { indirect.hasInquiries(for: peer) }
+    mutating func hasRequests(for peer: String) -> Bool { indirect.hasRequests(for: peer) }
 
     /// One step weighs all testimonies of a response, so a message has a step's budget. A smaller
     /// budget would put off recoveries, because a peer gets only one message per round trip.
-    mutating func nextInquiries(
+    mutating func nextRequests(
         to peer: String, bytesMax: Int, _ heartbeats: Heartbeats, at now: Instant
-    ) -> [Inquiry]? {
+    ) -> [IndirectCheckRequest]? {
         let view = view(heartbeats, at: now)
         let limits = (bytesMax, visitsPerStep)
-        return indirect.nextInquiries(to: peer, table, limits, view) { [direct, table] in
+        return indirect.nextRequests(to: peer, table, limits, view) { [direct, table] in
             direct.alarms(about: $0, table[$0], view)
         }
     }
 
-    mutating func dropInquiries(to peer: String) {
-        indirect.dropInquiries(to: peer)
+    mutating func dropRequests(to peer: String) {
+        indirect.dropRequests(to: peer)
         readers.removeAll { $0.address == peer }
     }
 
-    mutating func takeTestimonies(
-        _ testimonies: [Testimony], from peer: String, _ heartbeats: Heartbeats, in step: inout Step
+    mutating func takeResponses(
+        _ responses: [IndirectCheckResponse], from peer: String, _ heartbeats: Heartbeats,
+        in step: inout Step
     ) {
-        for index in indirect.take(testimonies, from: peer, table) {
+        for index in indirect.take(responses, from: peer, table) {
             weigh(index, heartbeats, in: &step)
         }
     }
@@ -132,12 +134,12 @@ extension HealthMonitor {
         let (entry, view, now) = (table[index], view(heartbeats, at: step.now), step.now)
         let since = indirect.runsSince(index, entry, view)
         if roster.panel(of: entry).hasThisNode { runChecks(index, since: since, at: now) }
-        let own = direct.testimony(on: index, entry, since: since, heartbeats, at: now)
+        let own = direct.response(on: index, entry, since: since, heartbeats, at: now)
         guard let round = indirect.weigh(index, entry, own: own, view) else { return }
-        if round.findings.allSatisfy({ $0 == .passing }) {
+        if round.statuses.allSatisfy({ $0 == .passing }) {
             table.update(index) { $0.lastAnswer = max($0.lastAnswer, round.since) }
         }
-        if entry.port != nil { table.takePortFinding(round.findings[0], of: index, in: &step) }
+        if entry.port != nil { table.takePortStatus(round.statuses[0], of: index, in: &step) }
         if entry.hasUnconfirmedReport {
             let wait =
                 indirect.lastDisturbance(index, entry, view) + IndirectChecker.reconnectionTime
@@ -149,7 +151,7 @@ extension HealthMonitor {
                 indirect.planRound(of: index, at: now + TimeSpan.second, now: now)
             }
         }
-        reviewTimeout(of: index, round.findings, heartbeats, in: &step)
+        reviewTimeout(of: index, round.statuses, heartbeats, in: &step)
         guard let entry = table.entries[index] else { return }
         if let agreement = round.agreement, agreement.isConfirmed, entry.awaitsTimeout {
             timeouts.propose(index, entry, agreedSince: agreement.since)
@@ -162,24 +164,25 @@ extension HealthMonitor {
     // MARK: Being asked
 
     /// `slot`: that of the inquiry's instance, if it is here.
-    mutating func testify(
-        _ inquiry: Inquiry, about slot: Slot?, _ heartbeats: Heartbeats, at now: Instant
-    ) -> Testimony? {
+    mutating func checkIndirectly(
+        _ request: IndirectCheckRequest, about slot: Slot?, _ heartbeats: Heartbeats,
+        at now: Instant
+    ) -> IndirectCheckResponse? {
         guard let slot, let index = table.index(of: slot),
-            table[index].signature == inquiry.signature
-        else { return inquiry.ageMax == nil ? nil : Testimony() }
+            table[index].signature == request.signature
+        else { return request.ageMax == nil ? nil : IndirectCheckResponse() }
         let entry = table[index]
-        if inquiry.isSuspected { suspectOnAlarm(index, heartbeats, at: now) }
-        if inquiry.hasNews { indirect.hasten(index, at: now) }
-        guard let ageMax = inquiry.ageMax else { return nil }
+        if request.isSuspected { suspectOnAlarm(index, heartbeats, at: now) }
+        if request.hasNews { indirect.hasten(index, at: now) }
+        guard let ageMax = request.ageMax else { return nil }
         let panel = roster.panel(of: entry)
-        if panel.isRelayed { return Testimony() }
+        if panel.isRelayed { return IndirectCheckResponse() }
         if !panel.hasThisNode { indirect.suspect(index, at: now) }
         indirect.noteAsked(about: index, at: now)
-        guard panel.hasThisNode else { return indirect.relayedTestimony(on: index, entry, at: now) }
+        guard panel.hasThisNode else { return indirect.relayedResponse(on: index, entry, at: now) }
         let since = max(now.subtractingSaturated(ageMax), heartbeats.stability.listeningSince)
         runChecks(index, since: since, at: now)
-        return direct.testimony(on: index, entry, since: since, heartbeats, at: now)
+        return direct.response(on: index, entry, since: since, heartbeats, at: now)
     }
 
     /// Called when the instance times out at another node.
@@ -204,30 +207,30 @@ extension HealthMonitor {
     /// Ends the time-out of an instance that answers. One that lasts beyond the ceiling removes a
     /// hidden instance, so the entry may be gone afterwards.
     private mutating func reviewTimeout(
-        of index: Int, _ findings: [Finding], _ heartbeats: Heartbeats, in step: inout Step
+        of index: Int, _ statuses: [CheckStatus], _ heartbeats: Heartbeats, in step: inout Step
     ) {
         let (entry, now) = (table[index], step.now)
         guard let timeout = entry.timeout else { return }
         // After a failure the time-out stays until the report of it has come.
-        let isAnswered = findings.allSatisfy {
+        let isAnswered = statuses.allSatisfy {
             $0 == .passing || $0 == .unable || ($0 == .failing && entry.probing == .fails)
         }
-        if isAnswered, findings[timeout.check] != .unable {
+        if isAnswered, statuses[timeout.check] != .unable {
             table.update(index) { $0.failingSince = now }
             // The runs may have been slowed down.
-            if entry.isHidden || Timeout.isSettled(outSince: entry.outSince, at: now) {
+            if entry.isPastRemoveAfter || Timeout.isSettled(outSince: entry.outSince, at: now) {
                 direct.requireRuns(of: index, entry, since: now, at: now)
             }
             table.set(nil, of: index, in: &step)
             return indirect.announceNews(of: index, entry, roster, at: now)
         }
-        table.hideIfDue(index, in: &step)
+        table.unlistIfDue(index, in: &step)
         guard let agreement = indirect[index]?.agreement else { return }
         // All nodes show the same reason, also those that read it in a log and confirm nothing.
         if entry.isOut, agreement.isConfirmed || follower(of: entry)?.isDown(entry) == true {
             decide(.init(index, .out, began: timeout.began, isOfMass: timeout.isOfMass), in: &step)
         }
-        guard agreement.isConfirmed, entry.isOwned,
+        guard agreement.isConfirmed, entry.isOwnCheck,
             let majority = roster.majoritySince(in: entry.zone)
         else { return }
         // A registration from the machine's address shows that the path of heartbeats works, but
@@ -243,7 +246,7 @@ extension HealthMonitor {
             let length = check.kind == .ttl ? unheard - check.ttl : now - since
             table.request(.reviewMachine(entry.slot, timedOutSince: step.wall - length))
         }
-        guard entry.isHidden, let outSince = entry.outSince,
+        guard entry.isPastRemoveAfter, let outSince = entry.outSince,
             now - max(outSince, majority, heartbeats.stability.listeningSince) >= ceiling,
             table.keptByZone[entry.zone] == nil
         else { return }
@@ -269,7 +272,7 @@ extension HealthMonitor {
         guard let suspicion = indirect[index], let agreement = suspicion.agreement else { return }
         table.show(
             decision.listing, began: decision.began, isOfMass: decision.isOfMass, by: agreement,
-            suspicion.findings, of: index, in: &step)
+            suspicion.statuses, of: index, in: &step)
         let entry = table[index]
         if entry.timeout?.health.state != old.timeout?.health.state {
             indirect.announceNews(of: index, entry, roster, at: now)
@@ -284,8 +287,8 @@ extension HealthMonitor {
         }
         // Release 1.1 asks no other node, and takes an instance out only on a report. It ignores
         // the checks of machines, whose removal a report would prevent.
-        guard entry.isOwned, entry.isOut, !entry.isImplicit, entry.latestState != .critical,
-            !entry.key.isOfMachine, roster.members.contains(where: { !$0.isWitness }),
+        guard entry.isOwnCheck, entry.isOut, !entry.isImplicit, entry.latestState != .critical,
+            !entry.key.isOfMachine, roster.members.contains(where: { !$0.checksIndirectly }),
             let health = entry.timeout?.health
         else { return }
         let results = zip(entry.results, entry.checks.indices).compactMap {
@@ -305,7 +308,7 @@ extension DirectChecker {
         -> Bool
     {
         entry.isOut
-            || testimony(on: index, entry, since: .min, view.heartbeats, at: view.time).findings
+            || response(on: index, entry, since: .min, view.heartbeats, at: view.time).statuses
                 .contains(where: entry.raisesSuspicion)
     }
 }

@@ -4,22 +4,22 @@ extension HealthMonitor {
     /// A node that has read this node's log to its end, and gets one notice when the log grows.
     struct Reader {
         let address: String
-        let position: ConclusionPosition
+        let position: ZoneResultPosition
     }
 
-    var hasConclusionQueries: Bool {
+    var hasZoneResultQueries: Bool {
         mutating get {
-            let end = table.conclusions.end
+            let end = table.zoneResults.end
             return followers.contains { $0.isReady } || readers.contains { $0.position != end }
         }
     }
 
-    mutating func nextConclusionQuery(to peer: String, bytesMax: Int, at now: Instant)
-        -> ConclusionQuery?
+    mutating func nextZoneResultQuery(to peer: String, bytesMax: Int, at now: Instant)
+        -> ZoneResultQuery?
     {
-        var query = ConclusionQuery(sender: roster.ownID)
+        var query = ZoneResultQuery(sender: roster.ownID)
         if let reader = readers.firstIndex(where: { $0.address == peer }),
-            readers[reader].position != table.conclusions.end
+            readers[reader].position != table.zoneResults.end
         {
             readers.remove(at: reader)
             return query
@@ -35,25 +35,25 @@ extension HealthMonitor {
 
     /// Nil for a notice.
     mutating func respond(
-        to query: ConclusionQuery, _ registry: Registry, _ heartbeats: Heartbeats, at now: Instant
-    ) -> ConclusionPage? {
+        to query: ZoneResultQuery, _ registry: Registry, _ heartbeats: Heartbeats, at now: Instant
+    ) -> ZoneResultPage? {
         guard let after = query.after else {
             for index in followers.indices where followers[index].source?.id == query.sender {
                 followers[index].noteNews(at: now)
             }
             return nil
         }
-        let (end, view) = (table.conclusions.end, view(heartbeats, at: now))
+        let (end, view) = (table.zoneResults.end, view(heartbeats, at: now))
         let start = after.epoch == end.epoch ? min(after.count, end.count) : 0
-        var (page, size) = (ConclusionPage(), 0)
+        var (page, size) = (ZoneResultPage(), 0)
         (page.end.epoch, page.end.count) = (end.epoch, start)
         for position in (start..<end.count).prefix(visitsPerStep) where size <= query.bytesMax {
             page.end.count += 1
-            guard let key = table.conclusions[position] else { continue }
+            guard let key = table.zoneResults[position] else { continue }
             let index = registry.find(key).flatMap(table.index)
-            let conclusion = index.map { self.conclusion(on: $0, view) } ?? Conclusion(key: key)
-            page.conclusions.append(conclusion)
-            size += conclusion.sizeEstimate
+            let zoneResult = index.map { self.zoneResult(on: $0, view) } ?? ZoneResult(key: key)
+            page.zoneResults.append(zoneResult)
+            size += zoneResult.sizeEstimate
         }
         (page.hasMore, page.panel) = (page.end != end, roster.digest(of: table.ownZone))
         if let address = roster.members.first(where: { $0.id == query.sender })?.address {
@@ -63,20 +63,22 @@ extension HealthMonitor {
         return page
     }
 
-    private func conclusion(on index: Int, _ view: IndirectChecker.View) -> Conclusion {
+    private func zoneResult(on index: Int, _ view: IndirectChecker.View) -> ZoneResult {
         let entry = table[index]
-        var conclusion = Conclusion(key: entry.key)
-        (conclusion.signature, conclusion.isDown) = (entry.signature, entry.isDown)
+        var zoneResult = ZoneResult(key: entry.key)
+        (zoneResult.signature, zoneResult.isDown) = (entry.signature, entry.isDown)
         if entry.isDown {
-            conclusion.testimony = indirect.jointTestimony(on: index, entry, view)
-            return conclusion
+            zoneResult.response = indirect.jointResponse(on: index, entry, view)
+            return zoneResult
         }
-        let findings =
-            indirect[index]?.findings
-            ?? direct.testimony(on: index, entry, since: .min, view.heartbeats, at: view.time)
-            .findings
-        if Set(findings) == [.passing] { conclusion.testimony = Testimony(findings: findings) }
-        return conclusion
+        let statuses =
+            indirect[index]?.statuses
+            ?? direct.response(on: index, entry, since: .min, view.heartbeats, at: view.time)
+            .statuses
+        if Set(statuses) == [.passing] {
+            zoneResult.response = IndirectCheckResponse(statuses: statuses)
+        }
+        return zoneResult
     }
 
     // MARK: The logs of other zones
@@ -92,7 +94,7 @@ extension HealthMonitor {
     }
 
     mutating func take(
-        _ page: ConclusionPage, from peer: String, _ registry: Registry, _ heartbeats: Heartbeats,
+        _ page: ZoneResultPage, from peer: String, _ registry: Registry, _ heartbeats: Heartbeats,
         at now: Instant
     ) {
         // A follower that has not asked yet has replaced the follower that the page is for.
@@ -104,16 +106,16 @@ extension HealthMonitor {
         if followers[follower].take(page, panel: digest, countMax: countMax, at: now) {
             reassignment.begin(count: table.entries.count)
         }
-        for one in page.conclusions {
+        for one in page.zoneResults {
             guard let index = registry.find(one.key).flatMap(table.index) else { continue }
             let (entry, panel) = (table[index], roster.panel(of: table[index]))
             indirect.hasten(index, at: now)
             guard entry.signature == one.signature, entry.zone == zone else { continue }
             if one.isDown { suspectOnAlarm(index, heartbeats, at: now) }
-            guard let testimony = one.testimony, panel.isLocal, page.panel == digest else {
+            guard let response = one.response, panel.isLocal, page.panel == digest else {
                 continue
             }
-            indirect.take(joint: testimony, of: panel, on: index, entry, asked: asked)
+            indirect.take(joint: response, of: panel, on: index, entry, asked: asked)
         }
     }
 
@@ -131,7 +133,7 @@ extension HealthMonitor {
         else { return false }
         if entry.isDown, entry.timeout?.listing != .rechecking {
             if follower.isCatchingUp { return true }
-            let isAgreed = indirect[index]?.findings.contains(.silent) == true
+            let isAgreed = indirect[index]?.statuses.contains(.timedOut) == true
             return follower.isDown(entry) && (isAgreed || entry.timeout == nil)
         }
         guard let agreement else { return false }

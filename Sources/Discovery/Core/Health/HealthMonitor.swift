@@ -67,7 +67,7 @@ struct HealthMonitor {
     @inline(__always)
     var hasSuspicions: Bool { indirect.hasSuspicions }
     @inline(__always)
-    var hasInquiries: Bool { indirect.hasInquiries }
+    var hasRequests: Bool { indirect.hasRequests }
     @inline(__always)
     var entries: CheckTable { table }
     var byteCount: Int {
@@ -106,9 +106,9 @@ struct HealthMonitor {
     }
 
     /// host:port of the node that makes the declared checks of the instance; nil if none does.
-    func owner(of slot: Slot) -> String? {
+    func checkingNode(of slot: Slot) -> String? {
         guard let entry = table.entry(of: slot), !entry.isImplicit else { return nil }
-        return roster.owner(of: entry)?.address
+        return roster.checkingNode(of: entry)?.address
     }
 
     /// `crashed`: these count as critical, whatever their checks say.
@@ -117,8 +117,8 @@ struct HealthMonitor {
         return HealthReport(
             critical: crashed.count + table.criticalCount - states.count { $0 == .critical },
             warning: table.warningCount - states.count { $0 == .warning }, permanent: permanent,
-            hidden: table.hiddenIndices.count, suspected: indirect.suspicionCount,
-            ownedChecks: table.ownedCount, waitingChecks: direct.waitingCount,
+            unlisted: table.unlistedIndices.count, suspected: indirect.suspicionCount,
+            ownChecks: table.ownCheckCount, waitingChecks: direct.waitingCount,
             isInMassTimeout: timeouts.isInMassTimeout && !isEmpty, liveness: liveness,
             appsFailingOpen: timeouts.failingOpen.count)
     }
@@ -164,7 +164,7 @@ struct HealthMonitor {
         }
         table.takeSource(from: state, for: index)
         assign(index, due: now, at: now)
-        if declared.removeAfter != nil ? isNewProcess : table[index].isHidden {
+        if declared.removeAfter != nil ? isNewProcess : table[index].isPastRemoveAfter {
             table.restartTimeout(of: index, in: &step)
         }
         guard isNewProcess else { return }
@@ -181,7 +181,7 @@ struct HealthMonitor {
         guard let old = table.entry(of: slot) else { return }
         forget(slot)
         guard !checks.isEmpty else {
-            return table.request(.show(slot, nil, isHidden: false, news: nil))
+            return table.request(.show(slot, nil, isPastRemoveAfter: false, news: nil))
         }
         let index = table.insert(checks, after: old, by: mapping, in: &step)
         if table[index].timeout != nil || table[index].hasUnconfirmedReport {
@@ -225,7 +225,7 @@ struct HealthMonitor {
     mutating func unwatchPort(of slot: Slot, in step: inout Step) {
         guard let index = table.index(of: slot), table[index].port != nil else { return }
         if table[index].timeout != nil { table.set(nil, of: index, in: &step) }
-        if table[index].state != .passing { table.takePortFinding(.passing, of: index, in: &step) }
+        if table[index].state != .passing { table.takePortStatus(.passing, of: index, in: &step) }
         forget(slot)
     }
 
@@ -249,10 +249,11 @@ struct HealthMonitor {
         of slot: Slot, from source: Source, _ registry: Registry, isolatesApps: Bool,
         in step: inout Step
     ) {
-        guard table.hasHidden,
+        guard table.hasUnlisted,
             let index = table.predecessor(
                 of: slot, from: source, registry, isolatesApps: isolatesApps),
-            case let zone = table[index].zone, indirect[index]?.findings.contains(.silent) == true,
+            case let zone = table[index].zone,
+            indirect[index]?.statuses.contains(.timedOut) == true,
             table.keptByZone[zone] == nil, roster.majoritySince(in: zone) != nil,
             step.now - roster.lastChange(in: zone) >= IndirectChecker.reconnectionTime
         else { return }
@@ -281,7 +282,7 @@ struct HealthMonitor {
 
     /// Each node chooses by itself. While nodes disagree on who is reachable, an instance may have
     /// two checking nodes, but it always has one.
-    mutating func reviewOwners(among nodes: Roster.Nodes, at now: Instant) {
+    mutating func reviewCheckingNodes(among nodes: Roster.Nodes, at now: Instant) {
         roster.update(nodes, at: now)
         guard exchange(&roster.hasNewMembers, with: false) else { return }
         chooseSources(at: now)
@@ -304,10 +305,10 @@ struct HealthMonitor {
         let entry = table[index]
         // The conclusion of another zone may have come before the instance.
         if follower(of: entry)?.isDown(entry) == true { indirect.suspect(index, at: now) }
-        let isOwned = roster.owner(of: entry)?.id == roster.ownID
-        let isWatched = isOwned || (entry.port != nil && roster.panel(of: entry).hasThisNode)
-        if (isOwned, isWatched) == (entry.isOwned, entry.isWatched) { return }
-        table.update(index) { ($0.isOwned, $0.isWatched) = (isOwned, isWatched) }
+        let isOwnCheck = roster.checkingNode(of: entry)?.id == roster.ownID
+        let isWatched = isOwnCheck || (entry.port != nil && roster.panel(of: entry).hasThisNode)
+        if (isOwnCheck, isWatched) == (entry.isOwnCheck, entry.isWatched) { return }
+        table.update(index) { ($0.isOwnCheck, $0.isWatched) = (isOwnCheck, isWatched) }
         if isWatched, direct[index].isEmpty { direct.start(index, entry, due: due, now: now) }
         // Otherwise the end of the duty stops the runs.
         if !isWatched, !indirect.isBusy(with: index) { direct.stop(index) }
@@ -330,7 +331,7 @@ struct HealthMonitor {
         in step: inout Step
     ) -> Comparison {
         guard let index = table.index(of: slot),
-            state.health != nil || state.silenceReport != nil || !state.source.isEmpty,
+            state.health != nil || state.timeoutReport != nil || !state.source.isEmpty,
             state.content == held || Declarations(state.content).checksToRun == table[index].checks
         else { return .same }
         if !table[index].source.isKnown, !state.source.isEmpty {
@@ -342,7 +343,7 @@ struct HealthMonitor {
         let isUnserved =
             table.origin.isEmpty || isNew || (isChecked(slot) && table[index].created == step.now)
         let comparison = mergeReport(of: state, into: index, isTrusted: isUnserved, in: &step)
-        if let report = state.silenceReport {
+        if let report = state.timeoutReport {
             if isUnserved { table.adopt(report, for: index, in: &step) }
             indirect.suspect(index, at: step.now)
         }

@@ -17,28 +17,28 @@ struct IndirectChecker {
     /// What the nodes have said of an instance so far.
     struct Round {
         /// The greatest finding of each check.
-        let findings: [Finding]
+        let statuses: [CheckStatus]
         /// Nil unless a check times out at all nodes.
         let agreement: Suspicion.Agreement?
         /// A probe that passes has done so at this time or later.
         let since: Instant
-        fileprivate let statements: [Suspicion.Statement]
+        fileprivate let allHeard: [Suspicion.Heard]
         fileprivate let isComplete: Bool
         fileprivate let notBefore: Instant
 
         /// Whether all nodes have spoken of runs after the last `recheck`.
-        var isAllNew: Bool { isComplete && statements.allSatisfy { $0.isRecent(since: notBefore) } }
+        var isAllNew: Bool { isComplete && allHeard.allSatisfy { $0.isRecent(since: notBefore) } }
 
         /// Whether all nodes have spoken, none of a time-out, but some only of earlier runs.
-        var awaitsNewRuns: Bool { isComplete && !isAllNew && !findings.contains(.silent) }
+        var awaitsNewRuns: Bool { isComplete && !isAllNew && !statuses.contains(.timedOut) }
 
         /// What the probes after the last `recheck` say together.
-        func newFinding(of checks: [Check]) -> Finding {
-            let new = statements.filter { $0.isRecent(since: notBefore) }
-            let findings = checks.indices.filter { checks[$0].kind != .ttl }.map { check in
-                new.map { $0.testimony[check] }.max() ?? .pending
+        func newStatus(of checks: [Check]) -> CheckStatus {
+            let new = allHeard.filter { $0.isRecent(since: notBefore) }
+            let statuses = checks.indices.filter { checks[$0].kind != .ttl }.map { check in
+                new.map { $0.response[check] }.max() ?? .pending
             }
-            return [.failing, .silent, .pending, .unable].first(where: findings.contains)
+            return [.failing, .timedOut, .pending, .unable].first(where: statuses.contains)
                 ?? .passing
         }
     }
@@ -50,7 +50,7 @@ struct IndirectChecker {
     /// How long a node goes on checking after it was asked: a little over the longest round.
     private static let dutyTime = roundMax + 2 * TimeSpan.second
     /// A testimony that is older confirms no time-out.
-    private static let testimonyAgeMax = 5 * TimeSpan.second
+    private static let responseAgeMax = 5 * TimeSpan.second
     /// How long nodes that come and go can put off the decision on a time-out.
     private static let postponementMax = 30 * TimeSpan.second
 
@@ -61,7 +61,7 @@ struct IndirectChecker {
     /// When this node last wanted a sign of life.
     private var answerWanted: [Int: Instant] = [:]
     /// One queue for each peer for which inquiries wait or are under way.
-    private var queues: [InquiryQueue] = []
+    private var queues: [IndirectCheckQueue] = []
     /// The next round of each suspicion, or the end of each duty.
     private var wheel: TimerWheel
 
@@ -72,7 +72,7 @@ struct IndirectChecker {
     @inline(__always)
     var hasSuspicions: Bool { !suspicions.isEmpty }
     @inline(__always)
-    var hasInquiries: Bool { !queues.isEmpty }
+    var hasRequests: Bool { !queues.isEmpty }
     var suspicionCount: Int { suspicions.count }
     var nextDue: Instant? { wheel.nextDue }
 
@@ -157,53 +157,55 @@ struct IndirectChecker {
     }
 
     /// Puts together what the nodes have said. `own`: this node's findings since `runsSince`.
-    mutating func weigh(_ index: Int, _ entry: CheckedInstance, own: Testimony, _ view: View)
+    mutating func weigh(
+        _ index: Int, _ entry: CheckedInstance, own: IndirectCheckResponse, _ view: View
+    )
         -> Round?
     {
         guard var suspicion = suspicions[index] else { return nil }
         let (since, now) = (runsSince(index, entry, view), view.time)
         let peers = view.roster.panel(of: entry).members.filter { $0.id != view.roster.ownID }
         suspicion.forgetAll(but: peers)
-        let statements =
-            [.init(node: view.roster.ownAddress, testimony: own, asked: now, since: since)]
-            + peers.compactMap(suspicion.statement)
-        let isComplete = statements.count > peers.count
-        let findings = entry.checks.enumerated().map { position, check in
-            let finding = statements.reduce(isComplete ? Finding.unable : .pending) {
-                max($0, $1.finding(of: check, at: position, since: since))
+        let allHeard =
+            [.init(node: view.roster.ownAddress, response: own, asked: now, since: since)]
+            + peers.compactMap(suspicion.heard)
+        let isComplete = allHeard.count > peers.count
+        let statuses = entry.checks.enumerated().map { position, check in
+            let status = allHeard.reduce(isComplete ? CheckStatus.unable : .pending) {
+                max($0, $1.status(of: check, at: position, since: since))
             }
             // A node that has yet to answer may have an earlier pass, which would undo a refusal.
-            return finding == .failing && entry.port != nil && !isComplete ? .pending : finding
+            return status == .failing && entry.port != nil && !isComplete ? .pending : status
         }
-        let agreement = findings.firstIndex(of: .silent).map {
-            self.agreement(on: index, entry, $0, statements, view)
+        let agreement = statuses.firstIndex(of: .timedOut).map {
+            self.agreement(on: index, entry, $0, allHeard, view)
         }
-        suspicion.update(findings, agreement, at: now)
+        suspicion.update(statuses, agreement, at: now)
         suspicions[index] = suspicion
         return Round(
-            findings: findings, agreement: agreement, since: since, statements: statements,
+            statuses: statuses, agreement: agreement, since: since, allHeard: allHeard,
             isComplete: isComplete, notBefore: suspicion.notBefore)
     }
 
     private func agreement(
-        on index: Int, _ entry: CheckedInstance, _ check: Int, _ statements: [Suspicion.Statement],
+        on index: Int, _ entry: CheckedInstance, _ check: Int, _ allHeard: [Suspicion.Heard],
         _ view: View
     ) -> Suspicion.Agreement {
-        let timedOut = statements.filter { $0.testimony[check] == .silent }
+        let timedOut = allHeard.filter { $0.response[check] == .timedOut }
         // All nodes name the same one.
-        let owner = view.roster.owner(of: entry, prefersSteady: false) { member in
+        let checkingNode = view.roster.checkingNode(of: entry, prefersSteady: false) { member in
             timedOut.contains { $0.node == member.address }
         }
-        let first = timedOut.first { $0.node == owner?.address } ?? timedOut[0]
+        let first = timedOut.first { $0.node == checkingNode?.address } ?? timedOut[0]
         let since = lastDisturbance(index, entry, view)
-        let askedFrom = max(graceEnd(index, entry, check, view), view.time - Self.testimonyAgeMax)
+        let askedFrom = max(graceEnd(index, entry, check, view), view.time - Self.responseAgeMax)
         return Suspicion.Agreement(
-            check: check, reason: first.testimony.reason, node: first.node,
+            check: check, reason: first.response.reason, node: first.node,
             since: suspicions[index]?.agreement?.since ?? view.time,
             outSince: timedOut.compactMap(\.outSince).min(),
             lastOutSince: timedOut.compactMap(\.outSince).max(),
-            isOfMass: timedOut.contains(where: \.testimony.isOfMassTimeout),
-            isConfirmed: statements.allSatisfy {
+            isOfMass: timedOut.contains(where: \.response.isOfMassTimeout),
+            isConfirmed: allHeard.allSatisfy {
                 $0.isRecent(since: since) && $0.asked >= askedFrom
             })
     }
@@ -212,8 +214,8 @@ struct IndirectChecker {
     mutating func close(_ index: Int, _ entry: CheckedInstance, after round: Round, _ view: View) {
         let isOpen =
             !round.isComplete || entry.timeout != nil || entry.hasUnconfirmedReport
-            || entry.port?.finding ?? .passing != .passing || round.findings.contains(.pending)
-            || round.statements.contains(where: \.isUnanswered)
+            || entry.port?.status ?? .passing != .passing || round.statuses.contains(.pending)
+            || round.allHeard.contains(where: \.isUnanswered)
         // A node of another zone can answer only from a suspicion of its own.
         let isRelay = isAsked(index, at: view.time) && !view.roster.panel(of: entry).hasThisNode
         if !isOpen, !isRelay { suspicions[index] = nil }
@@ -241,7 +243,9 @@ struct IndirectChecker {
             let graceEnd = graceEnd(index, entry, agreement.check, view)
             due = min(due, max(graceEnd, now + TimeSpan.second))
         }
-        if let hiding = entry.hiding, hiding > now { due = min(due, hiding) }
+        if let unlistingDue = entry.unlistingDue, unlistingDue > now {
+            due = min(due, unlistingDue)
+        }
         if !isBusy(with: index) { schedule(index, at: due, now: now) }
         return true
     }
@@ -259,30 +263,31 @@ struct IndirectChecker {
         enqueue(index, for: roster.bystanders(of: entry, panel), hasNews: true, roster)
     }
 
-    func hasInquiries(for peer: String) -> Bool {
+    func hasRequests(for peer: String) -> Bool {
         queues.contains { $0.isReady && $0.peer == peer }
     }
 
     private mutating func enqueue(
         _ index: Int, for members: [Roster.Member], hasNews: Bool, _ roster: Roster
     ) {
-        for member in members where member.isWitness && member.id != roster.ownID {
+        for member in members where member.checksIndirectly && member.id != roster.ownID {
             let queue = queues.firstIndex { $0.peer == member.address } ?? queues.count
-            if queue == queues.count { queues.append(InquiryQueue(peer: member.address)) }
+            if queue == queues.count { queues.append(IndirectCheckQueue(peer: member.address)) }
             queues[queue].append(index, hasNews: hasNews)
         }
     }
 
     /// The next message for the peer; nil if there is none, or one is under way. `take` or
-    /// `dropInquiries` must follow. `alarms`: whether the peer should suspect the instance too.
-    mutating func nextInquiries(
+    /// `dropRequests` must follow. `alarms`: whether the peer should suspect the instance too.
+    mutating func nextRequests(
         to peer: String, _ table: CheckTable, _ limits: (bytes: Int, count: Int), _ view: View,
         alarms: (Int) -> Bool
-    ) -> [Inquiry]? {
+    ) -> [IndirectCheckRequest]? {
         guard let queue = queues.firstIndex(where: { $0.isReady && $0.peer == peer }) else {
             return nil
         }
-        var (message, items, size): ([Inquiry], [InquiryQueue.Flight.Item], _) = ([], [], 0)
+        var (message, items, size): ([IndirectCheckRequest], [IndirectCheckQueue.Flight.Item], _) =
+            ([], [], 0)
         while size < limits.bytes, items.count < limits.count,
             let (index, hasNews) = queues[queue].popFirst()
         {
@@ -291,12 +296,12 @@ struct IndirectChecker {
             let isAsked =
                 isSuspected && view.roster.panel(of: entry).members.contains { $0.address == peer }
             let since = isAsked ? runsSince(index, entry, view) : nil
-            var inquiry = Inquiry(key: entry.key, signature: entry.signature)
-            inquiry.ageMax = since.map { max(.zero, view.time - $0) }
-            (inquiry.isSuspected, inquiry.hasNews) = (isSuspected && alarms(index), hasNews)
-            message.append(inquiry)
+            var request = IndirectCheckRequest(key: entry.key, signature: entry.signature)
+            request.ageMax = since.map { max(.zero, view.time - $0) }
+            (request.isSuspected, request.hasNews) = (isSuspected && alarms(index), hasNews)
+            message.append(request)
             items.append(.init(index: index, created: entry.created, since: since))
-            size += inquiry.sizeEstimate
+            size += request.sizeEstimate
         }
         if !items.isEmpty { queues[queue].flight = .init(sent: view.time, items: items) }
         queues.removeAll(where: \.isIdle)
@@ -304,24 +309,25 @@ struct IndirectChecker {
     }
 
     /// Called when the peer is unreachable, or gone.
-    mutating func dropInquiries(to peer: String) { queues.removeAll { $0.peer == peer } }
+    mutating func dropRequests(to peer: String) { queues.removeAll { $0.peer == peer } }
 
     /// Returns the indices that have a new statement.
-    mutating func take(_ testimonies: [Testimony], from peer: String, _ table: CheckTable) -> [Int]
+    mutating func take(_ responses: [IndirectCheckResponse], from peer: String, _ table: CheckTable)
+        -> [Int]
     {
         guard let queue = queues.firstIndex(where: { $0.peer == peer }),
             let flight = queues[queue].flight.take()
         else { return [] }
         queues.removeAll(where: \.isIdle)
         var indices: [Int] = []
-        for testimony in testimonies.prefix(flight.items.count)
-        where Int(testimony.inquiry) < flight.items.count {
-            let item = flight.items[Int(testimony.inquiry)]
+        for response in responses.prefix(flight.items.count)
+        where Int(response.request) < flight.items.count {
+            let item = flight.items[Int(response.request)]
             guard let since = item.since, suspicions[item.index] != nil,
                 table.entries[item.index]?.created == item.created
             else { continue }
             suspicions[item.index]?.add(
-                .init(node: peer, testimony: testimony, asked: flight.sent, since: since))
+                .init(node: peer, response: response, asked: flight.sent, since: since))
             indices.append(item.index)
         }
         return indices
@@ -330,30 +336,33 @@ struct IndirectChecker {
     /// Takes the testimony that one node has given for the whole panel. It rests on runs of the
     /// last interval before a recent round.
     mutating func take(
-        joint testimony: Testimony, of panel: Roster.Panel, on index: Int, _ entry: CheckedInstance,
+        joint response: IndirectCheckResponse, of panel: Roster.Panel, on index: Int,
+        _ entry: CheckedInstance,
         asked: Instant
     ) {
         let periods = entry.checks.filter { $0.kind != .ttl }.map { $0.interval + $0.timeout }
         let since = asked - Self.roundMax - (periods.max() ?? .zero)
         for member in panel.members {
             suspicions[index]?.add(
-                .init(node: member.address, testimony: testimony, asked: asked, since: since))
+                .init(node: member.address, response: response, asked: asked, since: since))
         }
     }
 
     // MARK: Being asked
 
     /// What the nodes of this zone find together. Their runs slow down for a settled time-out.
-    func jointTestimony(on index: Int, _ entry: CheckedInstance, _ view: View) -> Testimony? {
-        guard let suspicion = suspicions[index], !suspicion.findings.isEmpty else { return nil }
-        var testimony = entry.blankTestimony(at: view.time)
-        (testimony.findings, testimony.isRecent) = (suspicion.findings, false)
-        guard let agreement = suspicion.agreement else { return testimony }
-        testimony.reason = agreement.reason
-        testimony.isRecent =
+    func jointResponse(on index: Int, _ entry: CheckedInstance, _ view: View)
+        -> IndirectCheckResponse?
+    {
+        guard let suspicion = suspicions[index], !suspicion.statuses.isEmpty else { return nil }
+        var response = entry.blankResponse(at: view.time)
+        (response.statuses, response.isRecent) = (suspicion.statuses, false)
+        guard let agreement = suspicion.agreement else { return response }
+        response.reason = agreement.reason
+        response.isRecent =
             agreement.isConfirmed && view.time >= graceEnd(index, entry, agreement.check, view)
             && !Timeout.isSettled(outSince: entry.outSince, at: view.time)
-        return testimony
+        return response
     }
 
     func isAsked(_ index: Int, at now: Instant) -> Bool { now < askedUntil[index] ?? .min }
@@ -364,19 +373,20 @@ struct IndirectChecker {
     }
 
     /// What the nodes of the instance's zone have said to this one, for a node that reaches none.
-    mutating func relayedTestimony(on index: Int, _ entry: CheckedInstance, at now: Instant)
-        -> Testimony
+    mutating func relayedResponse(on index: Int, _ entry: CheckedInstance, at now: Instant)
+        -> IndirectCheckResponse
     {
         suspect(index, at: now)
-        guard let suspicion = suspicions[index], !suspicion.findings.isEmpty else {
-            return Testimony(findings: entry.checks.map { _ in .pending }, isRecent: false)
+        guard let suspicion = suspicions[index], !suspicion.statuses.isEmpty else {
+            return IndirectCheckResponse(
+                statuses: entry.checks.map { _ in .pending }, isRecent: false)
         }
-        var testimony = entry.blankTestimony(at: now)
-        (testimony.findings, testimony.reason) = (
-            suspicion.findings, suspicion.agreement?.reason ?? .none
+        var response = entry.blankResponse(at: now)
+        (response.statuses, response.reason) = (
+            suspicion.statuses, suspicion.agreement?.reason ?? .none
         )
-        testimony.isRecent =
+        response.isRecent =
             suspicion.agreement.map { $0.isConfirmed && entry.isOut } ?? !entry.hasUnconfirmedReport
-        return testimony
+        return response
     }
 }

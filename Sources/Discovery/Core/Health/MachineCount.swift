@@ -25,7 +25,7 @@ struct MachineCount {
             let suspicion = indirect[index]
             suspected[index] = suspicion != nil && !entry.isOut
             guard entry.isCounted else { continue }
-            if probed?.count ?? .max < MassTimeouts.sampleSize, entry.isOwned, entry.hasProbe,
+            if probed?.count ?? .max < MassTimeouts.sampleSize, entry.isOwnCheck, entry.hasProbe,
                 suspicion == nil, probed?.insert(entry.machine).inserted == true
             {
                 direct.requireRuns(of: index, entry, since: now, at: now)
@@ -47,8 +47,8 @@ struct MachineCount {
         let outFor = now - (entry.outSince ?? agreement?.outSince ?? now)
         if outFor >= (isOfMass ? ceiling : Timeout.settlingTime) { return }
         let isLate =
-            if let findings = suspicion?.findings, !findings.isEmpty {
-                agreement != nil || findings.contains(.pending)
+            if let statuses = suspicion?.statuses, !statuses.isEmpty {
+                agreement != nil || statuses.contains(.pending)
             } else {
                 isLateHere()
             }

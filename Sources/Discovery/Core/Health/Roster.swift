@@ -7,12 +7,12 @@ struct Roster {
         let id: NodeID
         let zone: UInt64
         let address: String
-        let isWitness: Bool
+        let checksIndirectly: Bool
         /// False if its calls to this node fail: then this node would never get its results.
         let callsThisNode: Bool
         var steadiness = Steadiness.steady
-        /// A node that keeps a `ConclusionLog` also reads those of the other zones.
-        var hasConclusionLog = false
+        /// A node that keeps a `ZoneResultLog` also reads those of the other zones.
+        var hasZoneResultLog = false
         /// The zones of which the node reaches no node.
         var missedZones: [UInt64] = []
     }
@@ -29,7 +29,7 @@ struct Roster {
     /// The nodes of one zone, or all.
     private struct Group {
         /// The reachable nodes that run indirect checks.
-        var witnesses: [Member] = []
+        var indirectCheckers: [Member] = []
         var changed: Instant
         var majoritySince: Instant?
         /// The most members at once, as far as they are still known or `forgotten`.
@@ -39,7 +39,7 @@ struct Roster {
         /// the place of one of them, and a restart clears the count.
         var forgotten = 0
         /// Whether all nodes are reachable, and none is a witness.
-        var lacksWitness = false
+        var lacksIndirectChecks = false
     }
 
     /// The nodes that this one asks about an instance.
@@ -74,26 +74,26 @@ struct Roster {
         let (new, sizes) = (nodes.members, nodes.sizes)
         isAlone = nodes.isAlone
         func updated(_ old: Group?, _ members: [Member], size: Int) -> Group {
-            let witnesses = members.filter(\.isWitness)
-            let isSame = old?.witnesses.map(\.address) == witnesses.map(\.address)
+            let indirectCheckers = members.filter(\.checksIndirectly)
+            let isSame = old?.indirectCheckers.map(\.address) == indirectCheckers.map(\.address)
             let peak = max(members.count, min(old?.peak ?? 0, size + (old?.forgotten ?? 0)))
             return Group(
-                witnesses: witnesses,
+                indirectCheckers: indirectCheckers,
                 changed: isSame ? old?.changed ?? now : now,
                 majoritySince: members.count * 2 > max(size, peak)
                     ? old?.majoritySince ?? now : nil,
                 peak: peak, forgotten: max(0, peak - size),
-                lacksWitness: witnesses.isEmpty && members.count >= max(size, peak))
+                lacksIndirectChecks: indirectCheckers.isEmpty && members.count >= max(size, peak))
         }
         if new != members || Set(sizes.keys) != Set(zones.keys) { hasNewMembers = true }
-        let lacked = zones.mapValues(\.lacksWitness)
+        let lacked = zones.mapValues(\.lacksIndirectChecks)
         members = new
         all = updated(all, new, size: sizes.values.reduce(0, +))
         zones = Dictionary(
             uniqueKeysWithValues: sizes.map { zone, size in
                 (zone, updated(zones[zone], new.filter { $0.zone == zone }, size: size))
             })
-        if zones.contains(where: { $1.lacksWitness != lacked[$0] }) { hasNewMembers = true }
+        if zones.contains(where: { $1.lacksIndirectChecks != lacked[$0] }) { hasNewMembers = true }
     }
 
     /// Called when an unreachable node is forgotten, before the next `update`.
@@ -106,7 +106,7 @@ struct Roster {
     /// is cut off, they could not reach its instances either.
     private func serves(_ member: Member, _ entry: CheckedInstance) -> Bool {
         guard member.zone != entry.zone, let zone = zones[entry.zone] else { return true }
-        return zone.lacksWitness && entry.hasStandIn
+        return zone.lacksIndirectChecks && entry.hasStandIn
     }
 
     /// The node that the source names, in any zone: only it can call that address.
@@ -118,18 +118,20 @@ struct Roster {
 
     /// Rendezvous hashing, so a node that comes or goes moves only its own share. Nodes may
     /// disagree on who is steady.
-    func owner(
+    func checkingNode(
         of entry: CheckedInstance, prefersSteady: Bool = true,
         among admits: (Member) -> Bool = { _ in true }
     ) -> Member? {
         let hasStandIn = entry.hasStandIn
-        if let host = host(of: entry), admits(host), host.isWitness || !hasStandIn { return host }
+        if let host = host(of: entry), admits(host), host.checksIndirectly || !hasStandIn {
+            return host
+        }
         let hash = ByteHash.common.wide(entry.key.packed.span)
         var best: (member: Member, rank: (Steadiness, UInt64))?
-        let needsWitness = entry.isImplicit || hasStandIn || entry.key.isOfMachine
+        let needsIndirectChecks = entry.isImplicit || hasStandIn || entry.key.isOfMachine
         for member in members
         where serves(member, entry) && member.callsThisNode && admits(member)
-            && (member.isWitness || !needsWitness)
+            && (member.checksIndirectly || !needsIndirectChecks)
         {
             let rank = (
                 prefersSteady ? member.steadiness : .steady, ByteHash.join(hash, member.id.rawValue)
@@ -142,20 +144,20 @@ struct Roster {
     /// The reachable nodes that can find out for themselves whether the instance answers.
     func panel(of entry: CheckedInstance) -> Panel {
         let host = host(of: entry)
-        if host?.zone ?? entry.zone == entry.zone, let local = zones[entry.zone]?.witnesses,
+        if host?.zone ?? entry.zone == entry.zone, let local = zones[entry.zone]?.indirectCheckers,
             !local.isEmpty
         {
             let hasThisNode = local.contains { $0.id == ownID }
             return Panel(members: local, isRelayed: false, hasThisNode: hasThisNode, isLocal: true)
         }
-        let near = members.filter { $0.isWitness && (serves($0, entry) || $0 == host) }
+        let near = members.filter { $0.checksIndirectly && (serves($0, entry) || $0 == host) }
         let others = near.isEmpty ? members.filter { mayRelay($0, entry.zone) } : near
         return Panel(
             members: others, isRelayed: near.isEmpty, hasThisNode: near.contains { $0.id == ownID })
     }
 
     private func mayRelay(_ member: Member, _ zone: UInt64) -> Bool {
-        member.isWitness && member.id != ownID && !member.missedZones.contains(zone)
+        member.checksIndirectly && member.id != ownID && !member.missedZones.contains(zone)
     }
 
     /// The nodes outside the panel that must be told of its findings, because they read no log.
@@ -163,7 +165,7 @@ struct Roster {
         if panel.isRelayed { return [] }
         guard panel.isLocal else { return members.filter { !panel.members.contains($0) } }
         return members.filter {
-            $0.zone != entry.zone && (!$0.hasConclusionLog || $0.missedZones.contains(entry.zone))
+            $0.zone != entry.zone && (!$0.hasZoneResultLog || $0.missedZones.contains(entry.zone))
         }
     }
 
@@ -171,12 +173,12 @@ struct Roster {
 
     /// Equal at two nodes that reach the same nodes of the zone.
     func digest(of zone: UInt64) -> UInt64 {
-        zones[zone]?.witnesses.reduce(0) { $0 ^ $1.id.rawValue } ?? 0
+        zones[zone]?.indirectCheckers.reduce(0) { $0 ^ $1.id.rawValue } ?? 0
     }
 
     /// When the nodes to ask about the zone's instances last changed.
     func lastChange(in zone: UInt64) -> Instant {
-        guard let group = zones[zone], !group.witnesses.isEmpty else { return all.changed }
+        guard let group = zones[zone], !group.indirectCheckers.isEmpty else { return all.changed }
         return group.changed
     }
 

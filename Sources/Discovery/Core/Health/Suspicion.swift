@@ -1,23 +1,23 @@
 /// What other nodes have said of an instance whose state is in question.
 struct Suspicion {
-    struct Statement {
+    struct Heard {
         /// host:port.
         let node: String
-        let testimony: Testimony
+        let response: IndirectCheckResponse
         let asked: Instant
-        /// The time that `Testimony.isRecent` refers to.
+        /// The time that `IndirectCheckResponse.isRecent` refers to.
         let since: Instant
 
-        var isUnanswered: Bool { testimony.findings.contains { $0 == .silent || $0 == .pending } }
+        var isUnanswered: Bool { response.statuses.contains { $0 == .timedOut || $0 == .pending } }
         /// When the node took the instance out, at the latest.
-        var outSince: Instant? { testimony.outFor.map { asked - min($0, Timeout.ageMax) } }
+        var outSince: Instant? { response.outFor.map { asked - min($0, Timeout.ageMax) } }
 
-        func isRecent(since time: Instant) -> Bool { testimony.isRecent && since >= time }
+        func isRecent(since time: Instant) -> Bool { response.isRecent && since >= time }
 
         /// A pass from before the last change of the network lets nothing in.
-        func finding(of check: Check, at position: Int, since time: Instant) -> Finding {
+        func status(of check: Check, at position: Int, since time: Instant) -> CheckStatus {
             let isOutdated = check.kind != .ttl && !isRecent(since: time)
-            return testimony[position] == .passing && isOutdated ? .pending : testimony[position]
+            return response[position] == .passing && isOutdated ? .pending : response[position]
         }
     }
 
@@ -44,16 +44,16 @@ struct Suspicion {
     /// Runs from before this time decide nothing.
     private(set) var notBefore = Instant.min
     /// The greatest finding of each check; none until the first round.
-    private(set) var findings: [Finding] = []
+    private(set) var statuses: [CheckStatus] = []
     private(set) var agreement: Agreement?
-    private var statements: [Statement] = []
+    private var allHeard: [Heard] = []
 
     init(at now: Instant) { lastChange = now }
 
     /// `new`: nil unless a check times out at all nodes. The old one stays until one has an answer.
-    mutating func update(_ findings: [Finding], _ new: Agreement?, at now: Instant) {
-        if findings != self.findings { (self.findings, lastChange) = (findings, now) }
-        if new == nil, let check = agreement?.check, findings[check] == .pending {
+    mutating func update(_ statuses: [CheckStatus], _ new: Agreement?, at now: Instant) {
+        if statuses != self.statuses { (self.statuses, lastChange) = (statuses, now) }
+        if new == nil, let check = agreement?.check, statuses[check] == .pending {
             agreement?.isConfirmed = false
         } else {
             agreement = new
@@ -65,17 +65,17 @@ struct Suspicion {
         agreement?.isConfirmed = false
     }
 
-    func statement(of member: Roster.Member) -> Statement? {
-        statements.first { $0.node == member.address }
+    func heard(of member: Roster.Member) -> Heard? {
+        allHeard.first { $0.node == member.address }
     }
 
-    mutating func add(_ statement: Statement) {
-        statements.removeAll { $0.node == statement.node }
-        statements.append(statement)
+    mutating func add(_ heard: Heard) {
+        allHeard.removeAll { $0.node == heard.node }
+        allHeard.append(heard)
     }
 
     /// What a node has said before it went away means nothing when it returns.
     mutating func forgetAll(but members: [Roster.Member]) {
-        statements.removeAll { statement in !members.contains { $0.address == statement.node } }
+        allHeard.removeAll { heard in !members.contains { $0.address == heard.node } }
     }
 }

@@ -135,7 +135,8 @@ struct TimeoutReview {
             work -= 1
             guard let entry = table.entries[index] else { continue }
             recheckAfter(pass.before, index, entry, &indirect, at: now)
-            guard let one = makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now),
+            guard
+                let one = makeCase(index, entry, pass.proposed, direct, indirect, leases, at: now),
                 !postponeIfWaiting(one, at: now)
             else { continue }
             if mayFailOpen(one, leases, at: now) {
@@ -284,7 +285,7 @@ struct TimeoutReview {
         case _ where one.entry.probing == .fails: false
         case .declared:
             one.isWaiting
-                || (one.isOfMass && mass.covers(one.entry) && !one.entry.isHidden
+                || (one.isOfMass && mass.covers(one.entry) && !one.entry.isPastRemoveAfter
                     && now - one.began < ceiling)
         case .lease: percent == 100 || leases.isInMassTimeout(one.entry.slot, at: now)
         case .permanent, .pod: true

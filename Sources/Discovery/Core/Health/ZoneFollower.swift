@@ -1,4 +1,4 @@
-/// Reads the `ConclusionLog` of one node in another zone, the source.
+/// Reads the `ZoneResultLog` of one node in another zone, the source.
 ///
 /// The source speaks for its zone only while it reaches the same nodes there as this node does.
 /// Otherwise this node asks each of them, because one may have contact with an instance.
@@ -21,7 +21,7 @@ struct ZoneFollower {
     private(set) var isCatchingUp = true
     /// When the last query was sent.
     private(set) var asked = Instant.min
-    private var position = ConclusionPosition()
+    private var position = ZoneResultPosition()
     private var notBefore = Instant.min
     private var trustedUntil = Instant.min
     /// The signatures of the instances that are down at the source. Never walked.
@@ -43,7 +43,7 @@ struct ZoneFollower {
             let hash = ByteHash.join(roster.ownID.rawValue, member.id.rawValue)
             return (member.steadiness, member.id == source?.id ? .max : hash)
         }
-        let fit = roster.members.filter { $0.zone == zone && $0.hasConclusionLog }
+        let fit = roster.members.filter { $0.zone == zone && $0.hasZoneResultLog }
         let best = fit.max { rank($0) < rank($1) }
         if source == nil { trustedUntil = now + Self.patience }
         if best != source { (nextDue, isReady) = (nil, best != nil) }
@@ -56,7 +56,7 @@ struct ZoneFollower {
         if nextDue ?? .max <= now { (nextDue, isReady) = (nil, source != nil) }
     }
 
-    mutating func beginQuery(at now: Instant) -> ConclusionPosition {
+    mutating func beginQuery(at now: Instant) -> ZoneResultPosition {
         let hearsNotices = source?.callsThisNode == true && source?.steadiness == .steady
         (isReady, asked) = (false, now)
         nextDue = now + (hearsNotices ? Self.interval : 2 * Self.pause)
@@ -65,17 +65,17 @@ struct ZoneFollower {
 
     /// `panel`: as in the page, by this node's roster. `countMax`: how many instances to remember.
     /// Returns whether the page has completed a new log, which is silent about recoveries.
-    mutating func take(_ page: ConclusionPage, panel: UInt64, countMax: Int, at now: Instant)
+    mutating func take(_ page: ZoneResultPage, panel: UInt64, countMax: Int, at now: Instant)
         -> Bool
     {
         if page.end.epoch != position.epoch { (down, isCatchingUp) = ([:], true) }
         position = page.end
-        for one in page.conclusions {
+        for one in page.zoneResults {
             down[one.key] = one.isDown && down.count < countMax ? one.signature : nil
         }
         // Recoveries are at the end of the log, so a reader that stays behind has to ask.
         if page.panel == panel, !page.hasMore { trustedUntil = now + Self.patience }
-        if !page.conclusions.isEmpty { notBefore = asked + Self.pause }
+        if !page.zoneResults.isEmpty { notBefore = asked + Self.pause }
         // Inquiries to the source get their turn in between.
         if page.hasMore { nextDue = now + 10 * TimeSpan.millisecond }
         return !page.hasMore && exchange(&isCatchingUp, with: false)

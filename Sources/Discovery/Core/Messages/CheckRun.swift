@@ -11,7 +11,7 @@ package struct CheckRun: Sendable {
         /// The host has answered, but not as a service does.
         case failed(String)
         /// Nothing has answered, which may be the fault of this node's network.
-        case silent(String)
+        case timedOut(String)
         /// The check was not made, and says nothing of the instance.
         case skipped(String)
         /// Clients need the file that the run has borrowed. The run does not count, and is redone.
@@ -38,7 +38,7 @@ extension CheckRun.Result {
         case .connected, .status(200..<300): .passed
         case .status(429), .inconclusive: .warned
         case .status, .failed: .failed
-        case .silent: .silent
+        case .timedOut: .timedOut
         case .skipped, .interrupted: .skipped
         }
     }
@@ -47,7 +47,7 @@ extension CheckRun.Result {
         switch self {
         case .connected, .status(200..<300), .interrupted: .none
         case .status(let code): .check(check, status: code)
-        case .inconclusive(let problem), .failed(let problem), .silent(let problem):
+        case .inconclusive(let problem), .failed(let problem), .timedOut(let problem):
             .check(check, problem)
         case .skipped(let obstacle): .skipped(check, because: obstacle)
         }

@@ -33,13 +33,13 @@ package enum Note: Sendable {
     /// A peer has sent a cancel with a newer version, but the client registered here after
     /// that cancel. The instance stays, and gets a new version.
     case survivedCancel(Instance)
-    /// The instance was evicted `silence` after its last renewal.
-    case evicted(InstanceKey, silence: TimeSpan, exemption: Exemption?)
+    /// The instance was evicted `age` after its last renewal.
+    case evicted(InstanceKey, age: TimeSpan, exemption: Exemption?)
     /// A newer instance has replaced this overdue one, which goes when its lease ends.
     case superseded(InstanceKey, by: InstanceKey)
-    /// Another node had evicted the instance, so this one did too, `silence` after the
+    /// Another node had evicted the instance, so this one did too, `age` after the
     /// last renewal it knows of.
-    case evictedElsewhere(InstanceKey, silence: TimeSpan)
+    case evictedElsewhere(InstanceKey, age: TimeSpan)
     /// The instance has crashed, on the evidence of this node or another.
     case critical(InstanceKey, Health)
     /// The client of a crashed instance was heard again.
@@ -47,7 +47,7 @@ package enum Note: Sendable {
     /// The checks of the instance have another state, by this node or another.
     case checksChanged(InstanceKey, Health)
     /// The instance has been silent for its `remove_after`, and is left out of all lists.
-    case hidden(InstanceKey)
+    case unlisted(InstanceKey)
     /// Another node had missed the last register of the instance, which is in force again.
     case reinstated(Instance)
     /// The checks of `timedOut` of the machines of a zone time out; see `MassTimeouts`.

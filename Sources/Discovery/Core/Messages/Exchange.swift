@@ -17,9 +17,9 @@ package enum Exchange: Equatable, Sendable {
     case history([EventPosition])
     case consumers(ConsumerFilter)
     /// Only for a node with `Capabilities.witness`.
-    case inquiries([Inquiry])
+    case checkRequests([IndirectCheckRequest])
     /// Only for a node with `Capabilities.summary`.
-    case conclusions(ConclusionQuery)
+    case zoneResults(ZoneResultQuery)
 
     mutating func introduce(_ lineage: Lineage) {
         if case .changes(var changes) = self {
@@ -44,15 +44,15 @@ package enum ExchangeReply: Equatable, Sendable {
     case events([Event])
     case history(HistoryPage)
     case consumers(ConsumerPage)
-    case testimonies([Testimony])
-    case conclusions(ConclusionPage)
+    case checkResponses([IndirectCheckResponse])
+    case zoneResults(ZoneResultPage)
     /// The node is reachable, but cannot respond to this query at present.
     case later
 }
 
 package struct Changes: Equatable, Sendable {
     package struct Renewal: Equatable, Sendable {
-        /// The greatest `silence` on the wire. It makes a query of the renewal of any instance.
+        /// The greatest `age` on the wire. It makes a query of the renewal of any instance.
         static let ageMax = UInt32.max * TimeSpan.millisecond
 
         /// A packed instance key in `Changes.bytes`.
@@ -61,15 +61,15 @@ package struct Changes: Equatable, Sendable {
         /// How long ago the client renewed; on the wire whole milliseconds. A renewal
         /// that is at least `overdueAfter` old is a query: does the receiver know of a later
         /// one?
-        package var silence: TimeSpan
+        package var age: TimeSpan
         /// The `Instance.digest`, which then travels in the place of key and version. Only for a
         /// node with `Capabilities.compact`.
         package var digest: UInt64?
 
-        package init(key: ByteRange, version: RecordVersion, silence: TimeSpan) {
+        package init(key: ByteRange, version: RecordVersion, age: TimeSpan) {
             self.key = key
             self.version = version
-            self.silence = silence
+            self.age = age
         }
     }
 
@@ -101,11 +101,11 @@ package struct ChangesReply: Equatable, Sendable {
         /// The index in `Changes.renewals`.
         package var renewal: UInt32
         /// How long ago the client renewed at the responder.
-        package var silence: TimeSpan
+        package var age: TimeSpan
 
-        package init(renewal: UInt32, silence: TimeSpan) {
+        package init(renewal: UInt32, age: TimeSpan) {
             self.renewal = renewal
-            self.silence = silence
+            self.age = age
         }
     }
 

@@ -34,10 +34,10 @@ package struct HealthReport: Sendable {
     package let critical: Int
     package let warning: Int
     package let permanent: Int
-    package let hidden: Int
+    package let unlisted: Int
     package let suspected: Int
     /// Checks that this node makes, and runs of them that wait for a socket or for the rate limit.
-    package let ownedChecks: Int
+    package let ownChecks: Int
     package let waitingChecks: Int
     /// Whether the checks of most machines of a zone time out.
     package let isInMassTimeout: Bool

@@ -44,7 +44,7 @@ extension NodeStatistics {
         switch outcome {
         case .passed, .warned: probesOpen += 1
         case .failed: probesRefused += 1
-        case .silent, .skipped: probesUnknown += 1
+        case .timedOut, .skipped: probesUnknown += 1
         }
     }
 }

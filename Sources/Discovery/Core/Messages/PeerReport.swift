@@ -30,7 +30,7 @@ package struct PeerReport: Equatable, Sendable {
     /// The age of the oldest write that the node has not acknowledged.
     package var lag: TimeSpan = .zero
     /// How long ago the node responded last; nil if it never has.
-    package var silence: TimeSpan?
+    package var age: TimeSpan?
     /// Nil until it has been measured.
     package var roundTrip: TimeSpan?
     /// Whether the node may be a checking node or a relay.

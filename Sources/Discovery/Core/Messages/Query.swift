@@ -120,7 +120,7 @@ package struct AskedApp: Sendable {
     /// The `latest_timestamp` the client has, 0 if it has nothing.
     package var latest: Int64
     /// The caller may not read the app. It is reported as missing, and never waited for.
-    package var isHidden = false
+    package var isDenied = false
     /// Only in a wait: the client takes a delta, and has the list with this cursor.
     package var cursor: Cursor?
 

@@ -87,7 +87,7 @@ struct Step {
     /// Keeps an event. `time`: nil for now.
     mutating func record(
         _ kind: Event.Kind, _ key: InstanceKey, version: RecordVersion, origin: [UInt8] = [],
-        silence: TimeSpan = .zero, text: [UInt8] = [], at time: WallTime? = nil
+        age: TimeSpan = .zero, text: [UInt8] = [], at time: WallTime? = nil
     ) {
         if input.isCatchUp { return journal.losses += 1 }
         // A crash that is so old may be in the ring already, from the store.
@@ -98,7 +98,7 @@ struct Step {
             Event(
                 kind: kind, key: key, version: version, time: (time ?? wall),
                 origin: origin,
-                author: input.author, silence: silence, text: text))
+                author: input.author, age: age, text: text))
     }
 
     /// Rejected clients try again and again. With more than one such event a second, all others

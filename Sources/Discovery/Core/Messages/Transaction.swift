@@ -23,10 +23,10 @@ package struct Transaction: Sendable {
         /// The row of a record when this machine's clock shows `time`.
         init(_ record: Record, at time: WallTime, overdueAfter: TimeSpan) {
             let isInTime =
-                record.state != nil && record.silence < overdueAfter && !record.key.isOfMachine
-            let heard = time - record.silence
+                record.state != nil && record.age < overdueAfter && !record.key.isOfMachine
+            let heard = time - record.age
             var record = record
-            record.silence = .zero
+            record.age = .zero
             self.init(key: record.key, record: record, heard: isInTime ? nil : heard)
         }
     }

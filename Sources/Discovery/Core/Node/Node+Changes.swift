@@ -7,7 +7,7 @@ extension Node {
         case drain(isOn: Bool)
         case crash(Health?)
         /// `news`: what has changed the state; nil if nothing has, or another node records that.
-        case check(Health?, isHidden: Bool, news: Health?)
+        case check(Health?, isPastRemoveAfter: Bool, news: Health?)
         /// `news`: the same for the machine's record.
         case machine(MachineRecords?, news: Health?)
         case supersession(isOn: Bool)
@@ -34,7 +34,7 @@ extension Node {
 
         var mayListAgain: Bool {
             switch self {
-            case .check(_, isHidden: false, _), .supersession(isOn: false): true
+            case .check(_, isPastRemoveAfter: false, _), .supersession(isOn: false): true
             default: false
             }
         }
@@ -70,8 +70,10 @@ extension Node {
             draft.conditions.isDrained = isOn
             legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
         case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
-        case .check(let health, let isHidden, _):
-            (draft.conditions.check, draft.conditions.isHidden) = (health, isHidden)
+        case .check(let health, let isPastRemoveAfter, _):
+            (draft.conditions.check, draft.conditions.isPastRemoveAfter) = (
+                health, isPastRemoveAfter
+            )
             draft.projection.isOut = false
         case .machine(let machine, _): draft.conditions.machine = machine
         case .supersession(let isOn): draft.conditions.isSuperseded = isOn
@@ -92,7 +94,7 @@ extension Node {
         case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
         }
         // No review has kept the weight of an unlisted instance up to date.
-        if old.isHidden { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }
+        if old.isUnlisted { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }
         draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
         followStart(of: &draft, at: slot, by: change, in: step)
         legacy.annotate(&draft, registry.traffic.rules)

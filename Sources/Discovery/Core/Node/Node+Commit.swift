@@ -35,7 +35,7 @@ extension Node {
     /// Changes one instance, and queues the consequences for the others.
     mutating func apply(_ change: Change, to slot: Slot, in step: inout Step) {
         // Reviews pass unlisted instances by, so one gets its exclusion before it is listed again.
-        if change.mayListAgain, case let held = registry[slot], held.isHidden {
+        if change.mayListAgain, case let held = registry[slot], held.isUnlisted {
             let rule = registry.exclusion(of: held.key, held.content, in: registry.app(of: slot))
             if rule != held.exclusion { replace(slot, after: .exclusion(rule), in: &step) }
         }
@@ -78,7 +78,7 @@ extension Node {
             }
         registry.replace(
             slot, with: new,
-            renewed: change.record.map { max(held.renewed, step.wall - $0.silence) },
+            renewed: change.record.map { max(held.renewed, step.wall - $0.age) },
             isStored: isStored, isShown: isShown, isOfReview: change.isOfReview)
         step.journal.retiredBytes += old.byteCount
         if change.isOfReview { return }
@@ -103,11 +103,11 @@ extension Node {
             cluster.replicate(new.key, toPeersLacking: .exchange, at: now)
             announce(app, version: step.version, at: now)
         case .crash, .check:
-            if new.contentHash == old.contentHash, new.isHidden == old.isHidden {
+            if new.contentHash == old.contentHash, new.isUnlisted == old.isUnlisted {
                 registry.dropViews(app)
             } else {
                 announce(app, version: step.version, at: now)
-                if new.isHidden { watches.prune(app, &registry) }
+                if new.isUnlisted { watches.prune(app, &registry) }
             }
             if old.projection.isOut || LegacyPeers.isOutdated(slot, registry, cluster.gaps) {
                 consequences.append(.projection(slot))
@@ -146,7 +146,7 @@ extension Node {
         draft.conditions.weight = provisionalWeight(of: draft, in: app, step)
         legacy.annotate(&draft, registry.traffic.rules)
         let slot = registry.insert(
-            Instance(draft), app: app, renewed: step.wall - record.silence)
+            Instance(draft), app: app, renewed: step.wall - record.age)
         reviews.noteChange(of: slot, in: app, at: step.now)
         if registry.apps[Int(app)].states.total == 1 { emptiedApps.remove(record.key.app) }
         registry.setAmendment(state.amendment, of: slot)
@@ -175,7 +175,7 @@ extension Node {
         step.journal.retiredBytes += old.byteCount
         leases.end(slot)
         forgetPorts(of: slot)
-        _ = crashes.dropVerdict(on: slot)
+        _ = crashes.dropReport(on: slot)
         checks.forget(slot)
         cluster.forget(slot)
         newest.remove(of: app) { $0 == slot }

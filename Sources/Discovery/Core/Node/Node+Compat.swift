@@ -8,7 +8,7 @@ extension Node {
             }
         }
         guard hasHealthWork,
-            !crashes.verdicts.isEmpty || checks.entries.criticalCount > 0 || legacy.hasEmptyApps
+            !crashes.reports.isEmpty || checks.entries.criticalCount > 0 || legacy.hasEmptyApps
         else { return }
         for slot in legacy.outdatedHealth(in: app, registry, cluster.gaps) {
             apply(.reissue(for: .health), to: slot, in: &step)
@@ -85,7 +85,7 @@ extension Node {
     mutating func reviewLegacyPeers(in step: inout Step) {
         let gaps = cluster.gaps
         legacy.note(gaps)
-        for slot in legacy.takeNewGaps() ? crashes.verdicts.slots + checks.slots : [] {
+        for slot in legacy.takeNewGaps() ? crashes.reports.slots + checks.slots : [] {
             if LegacyPeers.isOutdated(slot, registry, gaps) {
                 commit(.reissue(for: .health), to: slot, in: &step)
             }

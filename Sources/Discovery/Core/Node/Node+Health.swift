@@ -2,7 +2,7 @@
 extension Node {
     @inline(__always)
     var hasHealthWork: Bool {
-        mutating get { !checks.isEmpty || !crashes.verdicts.isEmpty || !leases.permanents.isEmpty }
+        mutating get { !checks.isEmpty || !crashes.reports.isEmpty || !leases.permanents.isEmpty }
     }
 
     // MARK: Crashes
@@ -26,38 +26,38 @@ extension Node {
 
     private mutating func noteCrash(of slot: Slot, _ reason: Reason, in step: inout Step) {
         step.journal.statistics.crashes += 1
-        let evidence = Health(.critical, reason: reason, observer: own.origin, since: step.version)
-        hold(.init(evidence: evidence, time: step.now), on: slot, in: &step)
+        let failure = Health(.critical, reason: reason, observer: own.origin, since: step.version)
+        hold(.init(failure: failure, time: step.now), on: slot, in: &step)
         cluster.replicate([registry[slot].key.health], as: .withdrawal, at: step.now)
     }
 
-    mutating func mergeVerdict(_ record: Record, _ reason: Reason, in step: inout Step) -> Merged {
+    mutating func mergeCrash(_ record: Record, _ reason: Reason, in step: inout Step) -> Merged {
         guard let slot = registry.find(record.key.instance), slot != own.slot,
-            crashes.verdicts[slot] == nil, !leases.isPermanent(slot)
+            crashes.reports[slot] == nil, !leases.isPermanent(slot)
         else { return .same }
-        let (held, age) = (registry[slot].version, step.aged(record.silence))
+        let (held, age) = (registry[slot].version, step.aged(record.age))
         let version = cluster.gaps.isSameWrite(held, record.version) ? record.version : held
         if version > record.version || leases.heartbeats.age(of: slot, at: step.now) <= age {
             return .stale(records.record(at: slot, step.now))
         }
         if version < record.version { return .same }
-        let evidence = Health(
+        let failure = Health(
             .critical, reason: reason, observer: record.origin,
             since: RecordVersion(at: step.wall - age))
-        hold(.init(evidence: evidence, time: step.now - age), on: slot, in: &step)
+        hold(.init(failure: failure, time: step.now - age), on: slot, in: &step)
         return .taken
     }
 
-    private mutating func hold(_ verdict: Verdicts.Verdict, on slot: Slot, in step: inout Step) {
-        let (instance, evidence) = (registry[slot], verdict.evidence)
-        crashes.hold(verdict, on: instance.key, at: slot)
+    private mutating func hold(_ crash: CrashReports.Report, on slot: Slot, in step: inout Step) {
+        let (instance, failure) = (registry[slot], crash.failure)
+        crashes.hold(crash, on: instance.key, at: slot)
         if leases[slot].exemption == nil {
             successors.noteDeparture(of: instance.key, at: step.moment)
         }
         leases.setExemption(.crashed, of: slot)
-        commit(.crash(evidence), to: slot, in: &step)
+        commit(.crash(failure), to: slot, in: &step)
         reviewLiveness(of: slot, in: &step)
-        step.log(.critical(instance.key, evidence))
+        step.log(.critical(instance.key, failure))
     }
 
     /// Called when the client was heard, here or at a peer. Ends an earlier verdict.
@@ -70,16 +70,16 @@ extension Node {
         {
             regrade(slot, in: &step)
         }
-        guard !crashes.verdicts.isEmpty, let verdict = crashes.verdicts[slot],
-            leases.heartbeats[slot].time >= verdict.time
+        guard !crashes.reports.isEmpty, let crash = crashes.reports[slot],
+            leases.heartbeats[slot].time >= crash.time
         else { return }
-        dropVerdict(on: slot, in: &step)
+        dropReport(on: slot, in: &step)
         // As a write, the heartbeat ends the verdict at peers without the delay of renewals.
         if leases.heartbeats[slot].isHere { cluster.replicate([registry[slot].key], at: step.now) }
     }
 
-    mutating func dropVerdict(on slot: Slot, in step: inout Step) {
-        guard crashes.dropVerdict(on: slot) else { return }
+    mutating func dropReport(on slot: Slot, in step: inout Step) {
+        guard crashes.dropReport(on: slot) else { return }
         let instance = registry[slot]
         leases.setExemption(instance.key.isOfNode ? .node : nil, of: slot)
         commit(.crash(nil), to: slot, in: &step)
@@ -92,8 +92,10 @@ extension Node {
     mutating func carryOutCheckActions(in step: inout Step) {
         while let action = checks.nextAction() {
             switch action {
-            case .show(let slot, let health, let isHidden, let news):
-                commit(.check(health, isHidden: isHidden, news: news), to: slot, in: &step)
+            case .show(let slot, let health, let isPastRemoveAfter, let news):
+                commit(
+                    .check(health, isPastRemoveAfter: isPastRemoveAfter, news: news), to: slot,
+                    in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot):
                 cluster.replicate([registry[slot].key], as: .withdrawal, at: step.now)
@@ -122,7 +124,7 @@ extension Node {
                 if checks.entries.declaredCount + checks.entries.overduePortCount > 0 {
                     cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
                 }
-                if !checks.isEmpty { checks.reviewOwners(among: checkers(), at: step.now) }
+                if !checks.isEmpty { checks.reviewCheckingNodes(among: checkers(), at: step.now) }
                 if checks.entries.ttlCount > 0, !cluster.withholdingPeers.isEmpty {
                     ttlSweep.begin(count: checks.entries.entries.count)
                 }
@@ -156,23 +158,25 @@ extension Node {
         pauses.stutterTime > 4 * HealthMonitor.pingInterval && cluster.hasSubstitute
     }
 
-    mutating func testify(_ inquiries: [Inquiry], in step: inout Step) -> [Testimony] {
-        var testimonies: [Testimony] = []
+    mutating func checkIndirectly(_ requests: [IndirectCheckRequest], in step: inout Step)
+        -> [IndirectCheckResponse]
+    {
+        var responses: [IndirectCheckResponse] = []
         let hasResigned = hasResigned()
-        for (position, inquiry) in inquiries.enumerated() {
-            let slot = registry.find(inquiry.key)
+        for (position, request) in requests.enumerated() {
+            let slot = registry.find(request.key)
             guard
-                var testimony = checks.testify(
-                    inquiry, about: slot, leases.heartbeats, at: step.now)
+                var checkResponse = checks.checkIndirectly(
+                    request, about: slot, leases.heartbeats, at: step.now)
             else { continue }
             // Pauses spoil each time-out here, so the asking node would wait for ever.
-            if hasResigned, !testimony.isRecent || testimony.findings.contains(.pending) {
-                testimony = Testimony()
+            if hasResigned, !checkResponse.isRecent || checkResponse.statuses.contains(.pending) {
+                checkResponse = IndirectCheckResponse()
             }
-            testimony.inquiry = UInt32(position)
-            testimonies.append(testimony)
+            checkResponse.request = UInt32(position)
+            responses.append(checkResponse)
         }
         carryOutCheckActions(in: &step)
-        return testimonies
+        return responses
     }
 }

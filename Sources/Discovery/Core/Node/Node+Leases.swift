@@ -103,7 +103,7 @@ extension Node {
         while budget > 0, let slot = leases.nextEviction(at: step.now) {
             budget -= 1
             let (instance, age) = (registry[slot], leases.heartbeats.age(of: slot, at: step.now))
-            step.log(.evicted(instance.key, silence: age, exemption: leases[slot].exemption))
+            step.log(.evicted(instance.key, age: age, exemption: leases[slot].exemption))
             evict(slot, version: instance.version, in: &step)
         }
         leases.endEvictions(isInterrupted: budget == 0)
@@ -135,7 +135,7 @@ extension Node {
         step.record(
             .evicted, key, version: version,
             origin: leases.heartbeats[slot].isHere ? own.origin : [],
-            silence: leases.heartbeats.age(of: slot, at: now),
+            age: leases.heartbeats.age(of: slot, at: now),
             text: isReplaced ? Array("a newer instance has replaced it".utf8) : [])
         let keepsRecord =
             !key.isOfNode && (cluster.mayHaveMissed(key) || !registry[slot].orders.isEmpty)

@@ -83,7 +83,7 @@ extension Node {
         let lateness = leases[slot].lateness
         let isRefusing =
             checks.port(of: slot)?.refusal?.reported ?? .min > leases.heartbeats[slot].time
-        if lateness != .timely || isRefusing, crashes.verdicts[slot] == nil,
+        if lateness != .timely || isRefusing, crashes.reports[slot] == nil,
             registry[slot].declared.checksToRun.isEmpty, let port = openPorts[slot]
         {
             checks.watchPort(
@@ -120,7 +120,7 @@ extension Node {
             registry.markUnsaved(slot)
             reviewLiveness(of: slot, in: &step)
         }
-        guard state.silenceReport != nil else { return }
+        guard state.timeoutReport != nil else { return }
         _ = checks.merge(state, into: slot, held: state.content, isNew: isNew, in: &step)
         carryOutCheckActions(in: &step)
     }

@@ -44,7 +44,7 @@ extension Node {
         let isOfEarlierProcess =
             record.version < registry[slot].version && state.upSince != registry[slot].upSince
         let report =
-            isOfEarlierProcess ? .same : mergeEvidence(decoded.state, into: slot, in: &step)
+            isOfEarlierProcess ? .same : mergeReport(decoded.state, into: slot, in: &step)
         let joined = join(merged, report, of: record.key, at: slot, in: step)
 
         // The sender has lost the report with an eviction, and so would report no recovery.
@@ -77,7 +77,7 @@ extension Node {
         return instance
     }
 
-    private mutating func mergeEvidence(_ state: Record.State, into slot: Slot, in step: inout Step)
+    private mutating func mergeReport(_ state: Record.State, into slot: Slot, in step: inout Step)
         -> HealthMonitor.Comparison
     {
         defer { carryOutCheckActions(in: &step) }
@@ -103,7 +103,7 @@ extension Node {
         case .evicted: return slot.map { mergeEviction(record, $0, in: &step) } ?? .same
         case .instance(let state): return mergeInstance(record, state, slot, in: &step)
         case .rule(let rule): return mergeRule(record, rule, in: &step)
-        case .critical(let reason): return mergeVerdict(record, reason, in: &step)
+        case .critical(let reason): return mergeCrash(record, reason, in: &step)
         }
     }
 
@@ -120,7 +120,7 @@ extension Node {
     private mutating func mergeCancel(_ record: Record, _ slot: Slot?, in step: inout Step)
         -> Merged
     {
-        let age = max(.zero, record.silence)
+        let age = max(.zero, record.age)
         guard let slot else {
             let known = removals.cancel(of: record.key, at: step.now)
             removals.addCancel(
@@ -169,7 +169,7 @@ extension Node {
         if !leases.hasEnded(slot, at: step.now) || leases.stability.isAfterPartition(at: step.now) {
             return .same
         }
-        step.log(.evictedElsewhere(record.key, silence: age))
+        step.log(.evictedElsewhere(record.key, age: age))
         evict(slot, version: record.version, in: &step)
         return .taken
     }
@@ -216,11 +216,11 @@ extension Node {
             if !spec.declaresNothing { takeCancelByID(of: record, spec, at: step.now) }
             let rejected = rejectRemoved(
                 record.key, version: record.version, registerVersion: record.registerVersion,
-                heartbeatAge: record.silence, spec.declared, in: step)
+                heartbeatAge: record.age, spec.declared, in: step)
             if let rejected { return rejected }
         }
         var (record, state) = (record, state)
-        record.silence = step.aged(record.silence)
+        record.age = step.aged(record.age)
         if let missed = registerMissed(by: record, slot, at: step.now),
             let merged = reinstate(missed, in: &step)
         {
@@ -239,7 +239,7 @@ extension Node {
         }
         // The peers have ignored the heartbeats that this node sent with its older version.
         if let slot, leases.heartbeats[slot].isHere,
-            leases.heartbeats.age(of: slot, at: step.now) < record.silence
+            leases.heartbeats.age(of: slot, at: step.now) < record.age
         {
             cluster.replicateRenewal(of: slot, at: step.now)
         }
@@ -252,7 +252,7 @@ extension Node {
             cancel.version >= record.registerVersion
         else { return }
         removals.addCancel(
-            record.key, version: cancel.version, age: cancel.silence,
+            record.key, version: cancel.version, age: cancel.age,
             isLasting: spec.declared.lifetime == .permanent, at: now)
         cluster.replicate([record.key], at: now)
     }
@@ -274,7 +274,7 @@ extension Node {
             return rebased
         }
         guard var last = removals.lastRecord(of: record.key, at: now) else { return nil }
-        last.silence = record.silence
+        last.age = record.age
         guard last.version > record.version else { return record.rebased(on: last, settings) }
         return last
     }
@@ -287,7 +287,7 @@ extension Node {
         else {
             return nil
         }
-        _ = mergeEvidence(state, into: slot, in: &step)
+        _ = mergeReport(state, into: slot, in: &step)
         step.log(.reinstated(registry[slot]))
         cluster.replicate([record.key], at: step.now)
         return .stale(records.record(at: slot, step.now))

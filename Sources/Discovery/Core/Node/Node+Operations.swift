@@ -75,10 +75,11 @@ extension Node {
                 && !pauses.isJustOver(at: step.now) && !restoration.isStoreLost
             return records.compare(
                 with: digest, rules: rules, groups: groups, in: version, isComplete: isComplete)
-        case .inquiries(let inquiries): return .testimonies(testify(inquiries, in: &step))
-        case .conclusions(let query):
+        case .checkRequests(let checkRequests):
+            return .checkResponses(checkIndirectly(checkRequests, in: &step))
+        case .zoneResults(let query):
             let page = checks.respond(to: query, registry, leases.heartbeats, at: step.now)
-            return page.map(ExchangeReply.conclusions) ?? .later
+            return page.map(ExchangeReply.zoneResults) ?? .later
         case .entries(let entries): backlogs.entries.add((entries, version), for: id, of: batch)
         case .events(let query):
             backlogs.questions.add(.peerEvents(query, version), for: id, of: batch)

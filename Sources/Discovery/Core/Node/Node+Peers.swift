@@ -32,23 +32,24 @@ extension Node {
         for peer in peers where cluster.prepareBatch(for: peer, in: &step) {
             cluster.sendBatch(to: peer, records, in: &step)
         }
-        if checks.isEmpty || !(checks.hasInquiries || checks.hasConclusionQueries) { return }
-        for peer in peers where cluster.mayInquire(at: peer) { inquire(at: peer, in: &step) }
+        if checks.isEmpty || !(checks.hasRequests || checks.hasZoneResultQueries) { return }
+        for peer in peers where cluster.mayAskToCheck(at: peer) { askToCheck(at: peer, in: &step) }
     }
 
-    private mutating func inquire(at peer: PeerIndex, in step: inout Step) {
+    private mutating func askToCheck(at peer: PeerIndex, in step: inout Step) {
         let (address, now) = (cluster.address(of: peer), step.now)
         let pageBytes = cluster.messageBytes(to: peer)
-        if let query = checks.nextConclusionQuery(to: address, bytesMax: pageBytes, at: now) {
-            return cluster.inquire(.conclusions(query), size: 0, at: peer, in: &step)
+        if let query = checks.nextZoneResultQuery(to: address, bytesMax: pageBytes, at: now) {
+            return cluster.askToCheck(.zoneResults(query), size: 0, at: peer, in: &step)
         }
-        guard checks.hasInquiries(for: address),
-            let inquiries = checks.nextInquiries(
-                to: address, bytesMax: cluster.inquiryBytes(to: peer, at: now), leases.heartbeats,
+        guard checks.hasRequests(for: address),
+            let checkRequests = checks.nextRequests(
+                to: address, bytesMax: cluster.checkRequestBytes(to: peer, at: now),
+                leases.heartbeats,
                 at: now)
         else { return }
-        let size = inquiries.reduce(0) { $0 + $1.sizeEstimate }
-        cluster.inquire(.inquiries(inquiries), size: size, at: peer, in: &step)
+        let size = checkRequests.reduce(0) { $0 + $1.sizeEstimate }
+        cluster.askToCheck(.checkRequests(checkRequests), size: size, at: peer, in: &step)
     }
 
     mutating func noteMembers(after departures: Cluster.Departures, at moment: Moment) {
@@ -58,7 +59,7 @@ extension Node {
             feed.noteDeparture(at: moment.wall)
             consumers.noteDeparture(at: now)
         }
-        for address in departures.addresses { checks.dropInquiries(to: address) }
+        for address in departures.addresses { checks.dropRequests(to: address) }
         for zone in departures.unreachableZones { checks.noteForgottenNode(in: zone) }
         checks.noteNodes(checkers(), at: now)
         lostZones.noteChange(at: now)
@@ -104,7 +105,7 @@ extension Node {
         guard let contact = cluster.receive(reply, to: call, registry, in: &step) else { return }
         defer { if leases.lateCount > 0 { noteHorizons(at: step.now) } }
         let peer = contact.peer
-        if contact.isGivenUp { checks.dropInquiries(to: cluster.address(of: peer)) }
+        if contact.isGivenUp { checks.dropRequests(to: cluster.address(of: peer)) }
         if let transition = contact.transition {
             checks.noteNodes(checkers(), at: step.now)
             lostZones.noteChange(at: step.now)
@@ -122,11 +123,11 @@ extension Node {
         }
         switch cluster.conclude(call, to: peer, reply.outcome, registry, in: &step) {
         case .changes(let reply, let sent): take(reply, to: sent, from: peer, in: &step)
-        case .testimonies(let testimonies):
+        case .checkResponses(let checkResponses):
             let address = cluster.address(of: peer)
-            checks.takeTestimonies(testimonies, from: address, leases.heartbeats, in: &step)
+            checks.takeResponses(checkResponses, from: address, leases.heartbeats, in: &step)
             carryOutCheckActions(in: &step)
-        case .conclusions(let page):
+        case .zoneResults(let page):
             let address = cluster.address(of: peer)
             checks.take(page, from: address, registry, leases.heartbeats, at: step.now)
             carryOutCheckActions(in: &step)
@@ -148,7 +149,7 @@ extension Node {
             guard let slot = registry.find(key), registry[slot].version == renewal.version else {
                 continue
             }
-            noteHeartbeat(of: slot, age: heard.silence, from: sent.sender, in: &step)
+            noteHeartbeat(of: slot, age: heard.age, from: sent.sender, in: &step)
         }
         for record in reply.newer.prefix(sent.records.count + sent.renewals.count) {
             switch mergeAndPassOn(record, from: sent.sender, in: &step) {
@@ -201,7 +202,7 @@ extension Node {
             guard let slot = registry.find(key) else {
                 let rejected = rejectRemoved(
                     InstanceKey(packed: key.copied), version: renewal.version,
-                    heartbeatAge: renewal.silence, in: step)
+                    heartbeatAge: renewal.age, in: step)
                 if case .stale(let removal)? = rejected { sendBack(removal) }
                 if case nil = rejected { reply.wanted.append(UInt32(index)) }
                 continue
@@ -215,10 +216,10 @@ extension Node {
                 }
             }
             if let age = take(renewal, of: slot, from: changes.sender, in: &step) {
-                reply.heard.append(ChangesReply.Heard(renewal: UInt32(index), silence: age))
+                reply.heard.append(ChangesReply.Heard(renewal: UInt32(index), age: age))
             }
             // Only the record has the heartbeats of TTL checks that are renewed one by one.
-            if renewal.silence >= Changes.Renewal.ageMax, version == renewal.version,
+            if renewal.age >= Changes.Renewal.ageMax, version == renewal.version,
                 !leases.heartbeats.checkAges(of: slot, at: step.now).isEmpty
             {
                 sendBack(records.record(at: slot, step.now))
@@ -234,13 +235,13 @@ extension Node {
         _ renewal: Changes.Renewal, of slot: Slot, from sender: Sender, in step: inout Step
     ) -> TimeSpan? {
         let overdueAfter = leases.overdueAfter(of: slot)
-        guard renewal.silence < min(overdueAfter, Changes.Renewal.ageMax) else {
+        guard renewal.age < min(overdueAfter, Changes.Renewal.ageMax) else {
             let age = leases.heartbeats.age(of: slot, at: step.now)
             // A copy looks later with each way that it travels, which would prolong a TTL.
-            let isFit = renewal.silence < Changes.Renewal.ageMax || leases.heartbeats[slot].isHere
+            let isFit = renewal.age < Changes.Renewal.ageMax || leases.heartbeats[slot].isHere
             return age < overdueAfter && isFit ? age : nil
         }
-        noteHeartbeat(of: slot, age: renewal.silence, from: sender, in: &step)
+        noteHeartbeat(of: slot, age: renewal.age, from: sender, in: &step)
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         return nil
     }
@@ -258,7 +259,7 @@ extension Node {
             cluster.replicate([record.key], from: sender, at: step.now)
             // The record also has the age of the last heartbeat, which may be a later one.
             if record.state != nil, let slot = registry.find(record.key) {
-                noteHeartbeat(of: slot, age: record.silence, from: sender, in: &step)
+                noteHeartbeat(of: slot, age: record.age, from: sender, in: &step)
             }
         case .same, .stale, .refused: break
         }

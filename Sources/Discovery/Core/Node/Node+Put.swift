@@ -14,7 +14,7 @@ extension Node {
             return rejection
         }
         replace(slot, record, state, spec, in: &step)
-        leases.renew(slot, at: step.now - record.silence, isHere: record.origin == own.origin)
+        leases.renew(slot, at: step.now - record.age, isHere: record.origin == own.origin)
         placeLease(of: slot)
         noteSignOfLife(of: slot, in: &step)
         // A peer that has restarted registers the same content in a newer version. Consumers see
@@ -49,8 +49,8 @@ extension Node {
         let isAhead = state.upSince > step.wall + 2 * TimeSpan.second
         // A fresh register arrives within a second, so the client of an older record has renewed.
         leases.grant(
-            slot, zone: zone, spec.declared, at: step.now - record.silence,
-            hasRenewed: record.silence >= TimeSpan.second, isHere: record.origin == own.origin,
+            slot, zone: zone, spec.declared, at: step.now - record.age,
+            hasRenewed: record.age >= TimeSpan.second, isHere: record.origin == own.origin,
             claim: isAhead ? .nothing : .addressOrPlace)
         placeLease(of: slot)
         if key.isOfNode { leases.setExemption(.node, of: slot) }
@@ -84,7 +84,7 @@ extension Node {
             before.lifetime != declared.lifetime
             || before.renewalInterval != declared.renewalInterval
         if isNewProcess || hasNewLease || !old.content.hasSameAddresses(as: spec.content) {
-            dropVerdict(on: slot, in: &step)
+            dropReport(on: slot, in: &step)
             forgetPorts(of: slot)
         }
         let hasNewChecks = before.checksToRun != declared.checksToRun

@@ -93,7 +93,7 @@ extension Node {
         var liveness = registry.traffic.unhealthyCounts
         liveness.add(instanceCount - liveness.values.reduce(0, +), to: .healthy)
         return checks.report(
-            crashed: crashes.verdicts.unorderedSlots, permanent: leases.permanents.count,
+            crashed: crashes.reports.unorderedSlots, permanent: leases.permanents.count,
             liveness: liveness)
     }
 
@@ -149,10 +149,10 @@ extension Node {
             else { return nil }
             let age = leases.heartbeats.age(of: slot, at: now)
             return EventReport.Row(
-                instance: registry[slot], silence: age,
+                instance: registry[slot], age: age,
                 isOverdue: age >= leases.overdueAfter(of: slot),
                 hasShare: registry.apps[Int(app)].hasShare(zone, callers: cluster.zones),
-                isPermanent: leases.isPermanent(slot), checker: checks.owner(of: slot))
+                isPermanent: leases.isPermanent(slot), checker: checks.checkingNode(of: slot))
         }
     }
 
@@ -161,7 +161,7 @@ extension Node {
         for slot in registry.allSlots {
             let (conditions, entry) = (registry[slot].conditions, checks.entries.entry(of: slot))
             precondition(
-                conditions.crash == crashes.verdicts[slot]?.evidence
+                conditions.crash == crashes.reports[slot]?.failure
                     && conditions.check?.state ?? .passing == entry?.state ?? .passing
                     && conditions.isSuperseded == registry.isSuperseded(slot)
                     && conditions.machine

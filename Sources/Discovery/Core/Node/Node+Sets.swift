@@ -124,7 +124,7 @@ extension Node {
         state.checkHeaders = checks.entries.headers(of: slot, keptIn: plan.spec.declared.checks)
         var record = Record(
             key: old.key, version: step.nextVersion(after: old.version), kind: .instance(state),
-            silence: Record.noHeartbeat)
+            age: Record.noHeartbeat)
         if !request.sender.isClient, request.version > .zero {
             record.version = request.version
             guard case .taken = merge(record, in: &step) else { return nil }

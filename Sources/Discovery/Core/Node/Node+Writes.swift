@@ -95,7 +95,7 @@ extension Node {
         if registration.keepsExpiredTTL, let stored,
             checks.entries.entry(of: stored)?.hasExpiredTTL(leases.heartbeats, at: step.now) == true
         {
-            record.silence = leases.heartbeats.age(of: stored, at: step.now)
+            record.age = leases.heartbeats.age(of: stored, at: step.now)
         }
         let succeedsCopy = mayDeclare && registry.hasServingCopy(of: key, state.content)
         let invalid = mayDeclare ? rejection(of: spec.declared, state) : nil
@@ -109,7 +109,7 @@ extension Node {
             if !succeedsCopy { checks.holdUntilFirstPass(of: slot, except: passed, in: &step) }
             carryOutCheckActions(in: &step)
         }
-        if stored == nil, checks.entries.hasHidden {
+        if stored == nil, checks.entries.hasUnlisted {
             let source = Source(registration.channel, at: own.origin)
             checks.removePredecessor(
                 of: slot, from: source, registry, isolatesApps: settings.isolatesApps, in: &step)

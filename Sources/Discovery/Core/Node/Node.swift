@@ -268,7 +268,7 @@ package struct Node {
     @inline(__always)
     var records: RecordSource {
         RecordSource(
-            registry: registry, leases: leases, verdicts: crashes.verdicts,
+            registry: registry, leases: leases, crashReports: crashes.reports,
             stored: StoredRecords(registry, leases.heartbeats, checks.entries, openPorts, removals))
     }
 }

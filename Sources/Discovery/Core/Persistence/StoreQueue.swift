@@ -116,7 +116,7 @@ struct StoreQueue {
     }
 
     /// The next restored instance that has sent no heartbeat in time.
-    private mutating func popSilent(
+    private mutating func popOverdue(
         of slots: [Registry.Entry], from start: inout Int, at now: Instant
     ) -> Write? {
         while now >= presumedUntil, let slot = presumedAlive.first(from: start) {
@@ -167,10 +167,10 @@ struct StoreQueue {
             nextSlot = 0
             append(contentsOf: records.stored.keysWithoutInstance, since: now)
         }
-        var (size, writes, nextSilent) = (0, [Write](), 0)
+        var (size, writes, nextOverdue) = (0, [Write](), 0)
         while size < Self.bytesMax, transaction.rows.count < Self.rowsMax,
             let write = popWrite() ?? nextInstance(of: slots, at: now)
-                ?? popSilent(of: slots, from: &nextSilent, at: now)
+                ?? popOverdue(of: slots, from: &nextOverdue, at: now)
         {
             if write.key.isOfNode { continue }
             if !presumedAlive.isEmpty, let slot = records.registry.find(write.key) {

@@ -29,26 +29,26 @@ extension Transaction {
         record.isAgeEstimated = row.key.isRule
         // The row was written at some time before the node went away.
         if var state = record.state,
-            state.health != nil || state.silenceReport != nil || !state.heartbeatAges.isEmpty
+            state.health != nil || state.timeoutReport != nil || !state.heartbeatAges.isEmpty
         {
             (state.healthAge, state.heartbeatAges) = (TimeSpan.day, [])
-            if let report = state.silenceReport {
+            if let report = state.timeoutReport {
                 let age = wall - report.health.since.time
-                state.silenceReport?.age = max(report.age, age)
+                state.timeoutReport?.age = max(report.age, age)
             }
             record.kind = .instance(state)
         }
         if away < .zero, row.key.isTrafficRule || row.key.isOfMachine {
             // No order may begin again, and no machine seem silent for longer than it was.
-            record.silence = max(.zero, time - (row.heard ?? time))
+            record.age = max(.zero, time - (row.heard ?? time))
         } else if away < .zero {
             // The clock was set back: how old the row is cannot be known. A drain begins again.
-            record.silence = row.key.isDrain ? .zero : Self.awayMax
+            record.age = row.key.isDrain ? .zero : Self.awayMax
         } else if let heard = row.heard {
-            record.silence = max(.zero, wall - heard)
+            record.age = max(.zero, wall - heard)
         } else {
             // The client had renewed within this time when the store was last sent the time.
-            record.silence = away.addingSaturated(overdueAfter)
+            record.age = away.addingSaturated(overdueAfter)
         }
         return record
     }

@@ -142,7 +142,7 @@ extension RecordSource {
                 range = index + 1..<range.upperBound
             }
         }
-        for slot in verdicts.slots where size < bytesMax {
+        for slot in crashReports.slots where size < bytesMax {
             guard let record = record(of: registry[slot].key.health, at: now) else { continue }
             records.append(record)
             size += record.sizeEstimate

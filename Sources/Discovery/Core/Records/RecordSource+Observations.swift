@@ -26,7 +26,7 @@ extension RecordSource {
     subscript(observation: ObservationKind) -> SlotDigests {
         switch observation {
         case .report: checks.reports
-        case .crash: verdicts.digests
+        case .crash: crashReports.digests
         case .overdue: leases.overdue
         }
     }

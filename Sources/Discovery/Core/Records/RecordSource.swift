@@ -5,7 +5,7 @@
 struct RecordSource {
     let registry: Registry
     let leases: Leases
-    let verdicts: Verdicts
+    let crashReports: CrashReports
     let stored: StoredRecords
 
     var checks: CheckTable { stored.checks }
@@ -16,7 +16,7 @@ struct RecordSource {
         if key.isRule { return registry.traffic.rules[key]?.record(at: now) }
         if key.isHealth {
             return registry.find(key.instance).flatMap {
-                verdicts.record(on: registry[$0], at: $0, now: now)
+                crashReports.record(on: registry[$0], at: $0, now: now)
             }
         }
         return registry.find(key).map { record(at: $0, now) } ?? removals.cancel(of: key, at: now)

@@ -40,7 +40,7 @@ struct StoredRecords: Sendable {
         state.heartbeatAges = heartbeats.checkAges(of: slot, at: now)
         return Record(
             key: instance.key, version: instance.version, kind: .instance(state),
-            origin: origins[instance.origin], silence: heartbeats.age(of: slot, at: now))
+            origin: origins[instance.origin], age: heartbeats.age(of: slot, at: now))
     }
 
     /// The record of a key that has no instance: a rule, or the tombstone of a removal.

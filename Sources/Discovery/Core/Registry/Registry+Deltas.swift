@@ -27,7 +27,7 @@ extension Registry {
         var byteCount = 100
         for key in keys where zone?.elementsEqual(key.packed[key.zone.range]) != false {
             let held = find(key.packed.span).map { slots[Int($0)] }
-            if let held, let instance = held.instance, !instance.isHidden,
+            if let held, let instance = held.instance, !instance.isUnlisted,
                 instance.status.mask & statuses != 0
             {
                 delta.changed.append(

@@ -123,7 +123,7 @@ struct Removals {
     mutating func restoreEviction(_ record: Record, at now: Instant) {
         let (key, version) = (record.key, record.version)
         let last = record.last.map { Record(key: key, version: version, kind: .instance($0.state)) }
-        evictions.bury(key, version: version, age: record.silence, last: last, at: now)
+        evictions.bury(key, version: version, age: record.age, last: last, at: now)
     }
 
     mutating func noteForgotten(until version: RecordVersion) {

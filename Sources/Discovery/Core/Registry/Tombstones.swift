@@ -85,7 +85,7 @@ struct Tombstones {
     /// The tombstone as a record of that kind; nil if there is none.
     func record(of key: InstanceKey, _ kind: Record.Kind, at now: Instant) -> Record? {
         version(of: key, at: now).map {
-            var record = Record(key: key, version: $0, kind: kind, silence: age(of: key, at: now))
+            var record = Record(key: key, version: $0, kind: kind, age: age(of: key, at: now))
             record.isLasting = find(key).map { self[$0].isLasting } == true
             return record
         }

@@ -52,6 +52,6 @@ extension Record {
         return Record(
             key: key, version: max(version, held.version).next,
             kind: .instance(state),
-            origin: held.origin, silence: min(silence, held.silence))
+            origin: held.origin, age: min(age, held.age))
     }
 }

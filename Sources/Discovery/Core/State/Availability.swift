@@ -7,7 +7,7 @@ package struct Conditions: Equatable, Sendable {
     /// Nil while the checks pass.
     package var check: Health?
     /// The checks have been silent for `remove_after`.
-    package var isHidden = false
+    package var isPastRemoveAfter = false
     /// The instance is a `MirroredCopy`, and the provider has its own registration or a newer copy.
     package var isSuperseded = false
     package var machine: MachineRecords?
@@ -30,7 +30,8 @@ package struct Conditions: Equatable, Sendable {
         else {
             return false
         }
-        return !isDrained && !isHidden && !isSuperseded && liveness == .healthy && !awaitsTraffic
+        return !isDrained && !isPastRemoveAfter && !isSuperseded && liveness == .healthy
+            && !awaitsTraffic
     }
 
     /// The evidence to show; nil if there is none. A crash outweighs the results of checks.

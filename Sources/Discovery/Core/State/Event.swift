@@ -73,13 +73,13 @@ package struct Event: Equatable, Sendable {
     /// At first known only at the node that the client has asked.
     package var author: ClientIdentity
     /// How long before the event the client was last heard of. Only for evictions.
-    package var silence: TimeSpan
+    package var age: TimeSpan
     /// The reason of a drain or of a refusal, or what has changed.
     package var text: [UInt8]
 
     package init(
         kind: Kind, key: InstanceKey, version: RecordVersion, time: WallTime, origin: [UInt8] = [],
-        author: ClientIdentity = ClientIdentity(), silence: TimeSpan = .zero, text: [UInt8] = []
+        author: ClientIdentity = ClientIdentity(), age: TimeSpan = .zero, text: [UInt8] = []
     ) {
         self.kind = kind
         self.key = key
@@ -87,7 +87,7 @@ package struct Event: Equatable, Sendable {
         self.time = time
         self.origin = origin
         self.author = author
-        self.silence = silence
+        self.age = age
         self.text = text
     }
 
@@ -172,7 +172,7 @@ package struct EventReport: Sendable {
     package struct Row: Sendable {
         package var instance: Instance
         /// How long ago the client was last heard of.
-        package var silence: TimeSpan
+        package var age: TimeSpan
         /// Whether the client should have renewed by now.
         package var isOverdue: Bool
         /// Whether the callers of some known zone send requests to the instance's zone.

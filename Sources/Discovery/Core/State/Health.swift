@@ -83,7 +83,7 @@ extension [CheckResult] {
 
 /// Silence that keeps an instance out, in a record. Only a node that has not listed the
 /// instance takes it over, and asks the witnesses at once.
-package struct SilenceReport: Equatable, Sendable {
+package struct TimeoutReport: Equatable, Sendable {
     package var health: Health
     package var check: Int
     package var age: TimeSpan

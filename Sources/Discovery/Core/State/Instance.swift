@@ -129,7 +129,7 @@ package final class Instance: Sendable {
     var isWithdrawn: Bool { isDrained || exclusion != nil }
     package var isSuperseded: Bool { details?.conditions.isSuperseded == true }
     /// Whether the instance is unlisted, for whatever reason.
-    package var isHidden: Bool { details?.conditions.isHidden == true || isSuperseded }
+    package var isUnlisted: Bool { details?.conditions.isPastRemoveAfter == true || isSuperseded }
     package var health: Health.State { details?.conditions.health?.state ?? .passing }
     package var isCritical: Bool { health == .critical }
     package var liveness: Liveness { details?.conditions.liveness ?? .healthy }

@@ -25,7 +25,7 @@ package struct OperatorRule: Equatable, Sendable {
         case machine([UInt8], zone: [UInt8])
     }
 
-    /// How long the rule lasts from its beginning; 0 if it ends an earlier rule. `Record.silence`
+    /// How long the rule lasts from its beginning; 0 if it ends an earlier rule. `Record.age`
     /// says how long ago the beginning was.
     package var length: TimeSpan
     /// The payload of `Subject.shares`.

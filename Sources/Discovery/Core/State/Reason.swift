@@ -39,7 +39,7 @@ package struct Reason: Equatable, Sendable {
     }
 
     /// For a check that is silent besides the one that witnesses have described.
-    static func silent(_ check: Check) -> Reason {
+    static func timedOut(_ check: Check) -> Reason {
         check.kind == .ttl ? .expired(check) : .check(check, "does not answer")
     }
 

@@ -37,14 +37,14 @@ package struct Record: Equatable, Sendable {
         package var health: Health?
         /// How long ago `health` was first reported.
         package var healthAge: TimeSpan = .zero
-        package var silenceReport: SilenceReport?
+        package var timeoutReport: TimeoutReport?
         /// In no digest, and dropped by releases before 1.3.
         package var openPort: OpenPort?
         package var amendment: Amendment?
         /// Nil if the record has come through a node that keeps none.
         package var orderVersions: OrderVersions?
         /// For an instance whose TTL checks are renewed one by one: how long ago each check was.
-        /// `Record.silence` is then the age of the last heartbeat for all of them.
+        /// `Record.age` is then the age of the last heartbeat for all of them.
         package var heartbeatAges: [TimeSpan] = []
         /// How long ago this node started or resumed, for an instance with a drain. Go nodes are
         /// told of the drain meanwhile, although the client may not have been heard yet.
@@ -66,7 +66,7 @@ package struct Record: Equatable, Sendable {
 
         fileprivate var sizeEstimate: Int {
             content.packed.count + checkHeaders.byteCount + (openPort?.source.count ?? 0)
-                + (health?.sizeEstimate ?? 0) + (silenceReport?.health.sizeEstimate ?? 0)
+                + (health?.sizeEstimate ?? 0) + (timeoutReport?.health.sizeEstimate ?? 0)
                 + (amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
         }
     }
@@ -80,12 +80,12 @@ package struct Record: Equatable, Sendable {
     /// How long ago the client was last heard of: the last renewal of an instance, or
     /// the cancel, or the beginning of a drain, or the verdict. A duration, because the clocks of
     /// two nodes differ. Negative if a Go node cannot tell, because its clock was set back.
-    package var silence: TimeSpan
-    /// The `silence` of a write that is no sign of life: any heartbeat is later.
+    package var age: TimeSpan
+    /// The `age` of a write that is no sign of life: any heartbeat is later.
     package static let noHeartbeat = TimeSpan.day
     /// Whether this is the cancel of a permanent instance, which is remembered for longer.
     package var isLasting = false
-    /// For a drain or a traffic rule: whether `silence` is only an estimate; see `Beginning`.
+    /// For a drain or a traffic rule: whether `age` is only an estimate; see `Beginning`.
     package var isAgeEstimated = false
     /// For an eviction in the store: the instance as it was last written.
     package var last: Last?
@@ -103,13 +103,13 @@ package struct Record: Equatable, Sendable {
 
     package init(
         key: InstanceKey, version: RecordVersion, kind: Kind, origin: [UInt8] = [],
-        silence: TimeSpan = .zero
+        age: TimeSpan = .zero
     ) {
         self.key = key
         self.version = version
         self.kind = kind
         self.origin = origin
-        self.silence = silence
+        self.age = age
     }
 
     /// The instance, if the record is one.
@@ -119,9 +119,9 @@ package struct Record: Equatable, Sendable {
     }
 
     /// How long ago the client was heard at all, for nodes that know one heartbeat.
-    package var leastSilence: TimeSpan {
-        guard case .instance(let state) = kind else { return silence }
-        return state.heartbeatAges.reduce(silence, min)
+    package var leastAge: TimeSpan {
+        guard case .instance(let state) = kind else { return age }
+        return state.heartbeatAges.reduce(age, min)
     }
 
     /// The version of the register that the record rests on. A cancel since then outweighs a `set`.

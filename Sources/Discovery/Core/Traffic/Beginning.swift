@@ -13,7 +13,7 @@ struct Beginning {
     /// The record with its present age.
     func dating(_ record: Record, at now: Instant) -> Record {
         var record = record
-        (record.silence, record.isAgeEstimated) = (max(.zero, now - instant), isEstimate)
+        (record.age, record.isAgeEstimated) = (max(.zero, now - instant), isEstimate)
         return record
     }
 

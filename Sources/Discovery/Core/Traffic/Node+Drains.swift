@@ -14,7 +14,7 @@ extension Node {
         let (known, length) = (registry.traffic.rules.drain(of: key), request.length ?? .zero)
         // Peers cut a longer lifetime to the maximum, and would then hold another record.
         let usual = min(length + OperatorRule.drainGrace, OperatorRule.drainLengthMax)
-        let left = known.map { $0.rule.lifetime - $0.record(at: step.now).silence }
+        let left = known.map { $0.rule.lifetime - $0.record(at: step.now).age }
         let drain = OperatorRule.drain(
             length: length, lifetime: max(usual, left ?? .zero),
             reason: request.length == nil ? known?.rule.reason ?? [] : request.reason,
@@ -60,9 +60,9 @@ extension Node {
     /// Remembers a drain beyond its lifetime if a peer may have missed it. That peer may hold an
     /// earlier and longer drain, which would otherwise come back. All nodes make the same record.
     mutating func prolongIfNeeded(_ record: Record, in step: inout Step) {
-        guard var drain = record.drain, record.silence >= drain.lifetime,
+        guard var drain = record.drain, record.age >= drain.lifetime,
             registry.traffic.rules.drainCount < RuleTable.prolongedMax,
-            cluster.mayHaveMissed(record.key, writtenAt: step.now - record.silence)
+            cluster.mayHaveMissed(record.key, writtenAt: step.now - record.age)
         else { return }
         drain.length = .zero
         drain.lifetime = OperatorRule.drainLengthMax

@@ -2,15 +2,15 @@
 extension Node {
     mutating func mergeRule(_ record: Record, _ rule: OperatorRule, in step: inout Step) -> Merged {
         var record = record
-        record.silence = age(of: record, in: step)
+        record.age = age(of: record, in: step)
         guard let subject = OperatorRule.Subject(record.key) else { return .same }
-        guard record.silence < rule.lifetime else {
+        guard record.age < rule.lifetime else {
             if subject.kind != .drain { removals.noteForgotten(until: record.version) }
             return .same
         }
         // After a pause, nobody knows for how long the record has waited.
         let begin = Beginning(
-            instant: step.now - record.silence,
+            instant: step.now - record.age,
             isEstimate: record.isAgeEstimated || step.input.age > .zero)
         for rival in registry.traffic.rules.rivals(of: subject) {
             let known = rival.record(at: step.now)
@@ -32,7 +32,7 @@ extension Node {
         // A drain that is long over, such as a prolonged one, is no news where it ends nothing.
         let held = registry.traffic.rules[record.key].flatMap { $0.isOn ? $0.rule : nil }
         let isNews =
-            subject.kind != .drain || record.silence < max(rule.length, OperatorRule.drainGrace / 2)
+            subject.kind != .drain || record.age < max(rule.length, OperatorRule.drainGrace / 2)
             || held != nil
         registry.traffic.rules.put(record, subject, rule, from: begin, at: step.now)
         // A repeated rule still gets its version, to beat what an unreachable peer may have.
@@ -46,7 +46,7 @@ extension Node {
     /// A record may have waited for any part of a pause of this node. The version of a traffic rule
     /// says for how much. A drain ends late rather than early, so its wait is left out.
     private mutating func age(of record: Record, in step: borrowing Step) -> TimeSpan {
-        let stated = min(max(.zero, record.silence), 36_500 * TimeSpan.day)
+        let stated = min(max(.zero, record.age), 36_500 * TimeSpan.day)
         if record.key.isDrain { return stated }
         return max(
             stated, min(step.wall - record.version.time, step.aged(stated)))
@@ -60,7 +60,7 @@ extension Node {
         if !step.input.isCatchUp || (subject.kind == .drain && !rule.isEnd) {
             step.log(.ruleChanged(subject, rule))
         }
-        let (key, time) = (record.key.instance, step.wall - record.silence)
+        let (key, time) = (record.key.instance, step.wall - record.age)
         guard subject.kind != .drain else {
             return step.record(
                 rule.isEnd ? .undrained : .drained, key, version: record.version,

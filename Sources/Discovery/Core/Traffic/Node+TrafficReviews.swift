@@ -124,7 +124,9 @@ extension Node {
     {
         reviews.workDone += TrafficReviews.instanceWork
         let held = registry.slots[Int(slot)]
-        guard let instance = held.instance, held.app == app, !instance.isHidden else { return nil }
+        guard let instance = held.instance, held.app == app, !instance.isUnlisted else {
+            return nil
+        }
         let zone = instance.key.packed.copy(instance.key.zone)
         return CohortIndex.Key(
             zone: zone,

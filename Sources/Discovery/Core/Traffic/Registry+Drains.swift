@@ -77,7 +77,7 @@ extension Registry {
     func drainEntries(at now: Moment) -> [DrainEntry] {
         traffic.rules.drains.filter(\.isOn).map { entry in
             let key = entry.record.key.instance
-            let begin = now.wall - entry.record(at: now.monotonic).silence
+            let begin = now.wall - entry.record(at: now.monotonic).age
             return DrainEntry(
                 key: key, drain: entry.rule, begin: begin,
                 end: begin + entry.rule.length, status: instance(key)?.ownStatus)

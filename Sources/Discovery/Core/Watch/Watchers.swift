@@ -13,7 +13,7 @@ struct Waiter {
     /// Whether the client may hold a list that an empty start has lost; see `Readiness`.
     var mayHoldLostList = true
     /// The apps that the caller may not read, each with the number of subscriptions before it.
-    var hidden: [(position: Int, key: AppKey)] = []
+    var denied: [(position: Int, key: AppKey)] = []
     /// When the waiter gets its response in any case.
     let deadline: Instant
     /// The first of the waiter's subscriptions, which are linked in the order of the request.
@@ -98,7 +98,7 @@ struct Watchers<Topic: SlabIndex> {
     var subscriptionCount: Int { subscriptions.count - vacantSubscriptions.count }
 
     /// How many hidden apps the waiters keep.
-    private(set) var hiddenCount = 0
+    private(set) var deniedCount = 0
 
     /// When something is due: a deadline, or a delayed wake-up. `.min` if work is left over.
     @inline(__always)
@@ -133,7 +133,7 @@ struct Watchers<Topic: SlabIndex> {
             index = UInt32(waiters.count)
             waiters.append(waiter)
         }
-        hiddenCount += waiter.hidden.count
+        deniedCount += waiter.denied.count
         var last = noLink
         for var subscription in asked {
             subscription.waiter = WaiterIndex(index)
@@ -165,7 +165,7 @@ struct Watchers<Topic: SlabIndex> {
 
     /// Whether the waiter has asked for only one topic.
     func hasOneSubscription(_ waiter: Waiter) -> Bool {
-        subscriptions[Int(waiter.first)].nextOfWaiter == noLink && waiter.hidden.isEmpty
+        subscriptions[Int(waiter.first)].nextOfWaiter == noLink && waiter.denied.isEmpty
     }
 
     /// The subscriptions of a waiter, in the order of the request.
@@ -190,8 +190,8 @@ struct Watchers<Topic: SlabIndex> {
         wheel.cancel(waiter.index)
         waiters[Int(waiter)].zone = nil
         waiters[Int(waiter)].env = nil
-        if !waiters[Int(waiter)].hidden.isEmpty {
-            hiddenCount -= exchange(&waiters[Int(waiter)].hidden, with: []).count
+        if !waiters[Int(waiter)].denied.isEmpty {
+            deniedCount -= exchange(&waiters[Int(waiter)].denied, with: []).count
         }
         vacantWaiters.append(waiter.index)
     }

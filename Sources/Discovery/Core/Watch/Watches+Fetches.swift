@@ -44,7 +44,7 @@ extension Watches {
     func target(of asked: AskedApp, _ batch: borrowing Batch, _ registry: borrowing Registry)
         -> Target
     {
-        if asked.isHidden { return Target() }
+        if asked.isDenied { return Target() }
         let key = batch.bytes.span.extracting(asked.app.range)
         if !AppKey.namesNodes(key) { return Target(app: registry.findApp(key)) }
         let env = key.extracting(PackedKey.field(0, of: key).range)

@@ -8,7 +8,7 @@ extension Watches {
         /// As in `Target`.
         var app: AppIndex?
         var isNodesApp: Bool
-        var isHidden: Bool
+        var isDenied: Bool
         var latest: Int64
         /// As in `Subscription`.
         var base: UInt64 = 0
@@ -45,7 +45,7 @@ extension Watches {
             if let env = target.env { waiter.env = env }
             var polled = PolledApp(
                 key: asked.app, app: target.app, isNodesApp: target.isNodesApp,
-                isHidden: asked.isHidden, latest: asked.latest)
+                isDenied: asked.isDenied, latest: asked.latest)
             if let cursor = asked.cursor { take(cursor, of: &polled, waiter, &registry, at: now) }
             if !throttle.isEmpty, let app = target.app, asked.latest > 0 {
                 polled.isHeldBack =
@@ -63,7 +63,7 @@ extension Watches {
             return outcome
         }
         if isStopping { return .stopping }
-        let newApps = polledApps.count { $0.app == nil && !$0.isHidden }
+        let newApps = polledApps.count { $0.app == nil && !$0.isDenied }
         if let rejection = rejectWait(newApps: newApps, registry, in: &step) { return rejection }
         park(waiter, polledApps, batch, &registry, at: now)
         return nil
@@ -135,7 +135,7 @@ extension Watches {
                 let wasListed =
                     polled.latest > 0
                     && readiness.mayTakeListAway(polled.latest, from: waiter, at: now)
-                if isChanged || (wasListed && !polled.isHidden) {
+                if isChanged || (wasListed && !polled.isDenied) {
                     _ = list.add(registry.emptyView(of: key, at: now))
                 } else {
                     missing.append(MissingApp(key))
@@ -173,7 +173,7 @@ extension Watches {
             && (options.contains(.hasOwnList)
                 || readiness.mayReportEmpty(to: polled.latest, at: now))
         guard let app = polled.app else {
-            guard countsEmpty, !polled.isHidden else { return false }
+            guard countsEmpty, !polled.isDenied else { return false }
             return LatestTimestamp.isNews(registry.emptyLatest, to: polled.latest)
         }
         let (held, zone) = (registry.apps[Int(app)], polled.zone(of: waiter))
@@ -196,8 +196,8 @@ extension Watches {
         var subscriptions: [Subscription] = []
         subscriptions.reserveCapacity(polledApps.count)
         for polled in polledApps {
-            if polled.isHidden {
-                waiter.hidden.append((subscriptions.count, batch.appKey(polled.key)))
+            if polled.isDenied {
+                waiter.denied.append((subscriptions.count, batch.appKey(polled.key)))
                 continue
             }
             let app = polled.app ?? addApp(for: polled, batch, &registry)

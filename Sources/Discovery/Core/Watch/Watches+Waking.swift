@@ -163,10 +163,10 @@ extension Watches {
     ) -> Outcome {
         var list = ViewList(settings)
         var missing: [MissingApp] = []
-        var hidden = waiter.hidden[...]
+        var denied = waiter.denied[...]
         for (position, subscription) in subscriptions.enumerated() {
-            while hidden.first?.position == position {
-                missing.append(MissingApp(hidden.removeFirst().key))
+            while denied.first?.position == position {
+                missing.append(MissingApp(denied.removeFirst().key))
             }
             let (app, zone) = (subscription.topic, subscription.isNodesApp ? nil : waiter.zone)
             let isPresent = registry.apps[Int(app)].isPresent(in: zone)
@@ -181,7 +181,7 @@ extension Watches {
                 missing.append(MissingApp(registry.apps[Int(app)].key))
             }
         }
-        missing += hidden.map { MissingApp($0.key) }
+        missing += denied.map { MissingApp($0.key) }
         return outcome(list, missing: missing, for: waiter, at: now)
     }
 

@@ -35,7 +35,7 @@ struct Watches {
 
     var byteCount: Int {
         (polls.subscriptionCount + catalogs.watchers.count) * Self.subscriptionBytes
-            + (polls.hiddenCount + catalogs.count) * App.byteCount
+            + (polls.deniedCount + catalogs.count) * App.byteCount
     }
 
     func checkInvariants(_ registry: Registry) {

@@ -96,7 +96,7 @@ struct DashboardPages {
         let key = app.key
         let id = String(decoding: key.packed[key.appid.range], as: UTF8.self)
         let all = zip(app.instances, inspection.heartbeatAges).map {
-            InstanceRow($0, silence: $1, overdueAfter: query.node.overdueAfter)
+            InstanceRow($0, age: $1, overdueAfter: query.node.overdueAfter)
         }
         var search = TextSearch(query.search)
         let fitting = all.filter { row in
@@ -159,7 +159,7 @@ struct DashboardPages {
                 var members = Self.texts(of: event).mapValues(JSONTree.text)
                 members["time"] = .integer(event.time.milliseconds)
                 members["node"] = .text(String(decoding: event.origin, as: UTF8.self))
-                members["silence"] = .milliseconds(event.silence)
+                members["silence"] = .milliseconds(event.age)
                 return .record(members)
             })
     }

@@ -30,17 +30,17 @@ struct InstanceRow {
     }
 
     let instance: Instance
-    let silence: TimeSpan
+    let age: TimeSpan
     let declared: Declarations
     let overdueAfter: TimeSpan
     let state: InstanceState
     private let isOverdue: Bool
 
-    init(_ instance: Instance, silence: TimeSpan, overdueAfter: TimeSpan) {
-        (self.instance, self.silence) = (instance, silence)
+    init(_ instance: Instance, age: TimeSpan, overdueAfter: TimeSpan) {
+        (self.instance, self.age) = (instance, age)
         (declared, state) = (instance.declared, instance.state)
         self.overdueAfter = declared.overdueAfter(usual: overdueAfter)
-        isOverdue = instance.isOverdue(at: silence, usual: overdueAfter)
+        isOverdue = instance.isOverdue(at: age, usual: overdueAfter)
     }
 
     /// Failing and unreachable instances come first, so that a cut list has them.
@@ -86,7 +86,7 @@ struct InstanceRow {
             "metadata": .list((content.userMetadata + declarations).map { .texts([$0, $1]) }),
             "tags": .texts(content.decoded([String].self, for: InstanceFacts.tagsKey) ?? []),
             "source": content.text(for: Imports.sourceKey).tree, "checks": presence.checks.tree,
-            "silence": .milliseconds(silence),
+            "silence": .milliseconds(age),
             "registered": .integer(instance.registered.milliseconds),
             "isPermanent": .boolean(declared.lifetime == .permanent),
             "overdueAfter": .milliseconds(overdueAfter), "drain": drain.tree,

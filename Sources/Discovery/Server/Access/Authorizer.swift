@@ -20,7 +20,7 @@ struct Authorizer {
         case .writeApps: !peers.isOpen || rights.isOn
         case .drain: true
         case .readOwnCatalog, .readEvents, .readConsumers: rights.isOn
-        case .readApps, .readCatalog, .readAll: rights.hidesApps
+        case .readApps, .readCatalog, .readAll: rights.deniesApps
         }
     }
 
@@ -238,16 +238,16 @@ struct Authorizer {
     {
         guard let principal = caller.restricted, principal.read != nil else { return }
         let apps = operation.apps(in: batch)
-        let hidden = apps.indices.filter { !principal.mayRead(apps[$0]) }
+        let denied = apps.indices.filter { !principal.mayRead(apps[$0]) }
         var rejection: Rejection?
-        for index in hidden.prefix(Self.namedMax) {
+        for index in denied.prefix(Self.namedMax) {
             rejection = rights.refuse(principal, .read, apps[index], to: caller)
         }
         guard let rejection else { return }
         guard case .query(let query) = operation, case .apps(let asked, _) = query.scope,
-            query.wait != nil, hidden.count < apps.count
+            query.wait != nil, denied.count < apps.count
         else { throw rejection }
-        for index in hidden { batch.askedApps[asked.lowerBound + index].isHidden = true }
+        for index in denied { batch.askedApps[asked.lowerBound + index].isDenied = true }
     }
 }
 

@@ -59,7 +59,7 @@ final class Principals: Sendable {
     /// The names that certificates may have.
     let certificates: [String]
     /// Whether anybody may read only some apps.
-    let hidesApps: Bool
+    let deniesApps: Bool
     let hasOperators: Bool
     var hasTokens: Bool { !byToken.isEmpty }
     private let byToken: [TokenDigest: Principal]
@@ -76,15 +76,15 @@ final class Principals: Sendable {
         certificates = all.flatMap(\.certificates)
         let pairs = all.flatMap { principal in principal.tokens.map { ($0, principal) } }
         byToken = Dictionary(pairs) { first, _ in first }
-        hidesApps = all.contains { $0.read != nil }
+        deniesApps = all.contains { $0.read != nil }
         hasOperators = all.contains(where: \.isOperator)
         withAddresses = all.filter { !$0.addresses.isEmpty }
         let others = all.first { $0.name.lowercased() == "others" } ?? Principal(name: "others")
         self.others =
-            hidesApps && others.read == nil && !othersReadAll
+            deniesApps && others.read == nil && !othersReadAll
             ? Principal(
                 name: others.name, write: others.write, read: [], expires: others.expires) : others
-        strangers = Principal(name: others.name, read: hidesApps ? [] : nil)
+        strangers = Principal(name: others.name, read: deniesApps ? [] : nil)
     }
 
     /// Finds the principal that a caller is: by the token, or else by the certificate, or else by
@@ -125,7 +125,7 @@ final class Principals: Sendable {
             [$0.name, text($0.tokens), text($0.certificates), text($0.addresses)] + $0.rights
         }
         .map { $0.joined(separator: " ") }.sorted().joined(separator: "\n")
-            + (hidesApps && others.read == nil ? "\nothers read all" : "")
+            + (deniesApps && others.read == nil ? "\nothers read all" : "")
     }
 
     /// Whether somebody has lost the `read` or the `expires` that limited them in `old`.

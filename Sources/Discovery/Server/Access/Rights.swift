@@ -83,7 +83,7 @@ final class Rights: Sendable {
     var principals: Principals? { isOn ? file.status.value.principals : nil }
 
     /// Whether some clients may read only some apps.
-    var hidesApps: Bool { principals?.hidesApps ?? false }
+    var deniesApps: Bool { principals?.deniesApps ?? false }
 
     /// `now` is in seconds since 1970.
     func figures(at now: Int) -> Figures {

@@ -96,7 +96,7 @@ extension Gateway {
             let caller = try authorize(operation, policy, of: request, entry, &entered, &batch)
             note(&operation, policy, by: caller, of: request, entry)
             try reserve(for: operation, policy, of: request, &entered, &batch)
-        } else if policy.access == .write, context.rights.hidesApps {
+        } else if policy.access == .write, context.rights.deniesApps {
             authorizer.guardRenewal(
                 operation, for: authenticate(request, entry), in: batch, encoder: &entered.encoder)
         }

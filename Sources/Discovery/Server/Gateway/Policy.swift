@@ -111,7 +111,7 @@ extension Policy.Right {
 extension Policy.Room {
     fileprivate init?(_ exchange: Exchange) {
         switch exchange {
-        case .changes, .compare, .inquiries, .conclusions: return nil
+        case .changes, .compare, .checkRequests, .zoneResults: return nil
         case .entries: self = .comparisons
         case .events, .history, .consumers: self = .questions
         }

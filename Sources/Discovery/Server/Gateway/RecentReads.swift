@@ -88,7 +88,7 @@ struct RecentReads {
         switch query.scope {
         case .apps(let indices, _):
             var apps: [AppKey] = []
-            for index in indices where !batch.askedApps[index].isHidden {
+            for index in indices where !batch.askedApps[index].isDenied {
                 let packed = Array(batch.bytes[batch.askedApps[index].app.range])
                 if !Node.isNodesApp(packed.span) { apps.append(AppKey(packed: packed)) }
             }

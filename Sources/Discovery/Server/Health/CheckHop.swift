@@ -60,10 +60,10 @@ struct CheckHop {
         case .connected, .status(200..<300), .status(429), .interrupted: result
         case .status(let code): .failed("\(way), which answers \(code)")
         case .inconclusive(let text): .inconclusive("\(way), which \(text)")
-        case .failed(let text) where isLenient, .silent(let text) where isLenient:
+        case .failed(let text) where isLenient, .timedOut(let text) where isLenient:
             .inconclusive("\(way), which \(text)")
         case .failed(let text): .failed("\(way), which \(text)")
-        case .silent(let text): .silent("\(way), which \(text)")
+        case .timedOut(let text): .timedOut("\(way), which \(text)")
         case .skipped(let obstacle): .skipped("it \(way): \(obstacle)")
         }
     }

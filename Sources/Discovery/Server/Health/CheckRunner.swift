@@ -61,7 +61,7 @@ final class CheckRunner {
             flight.hop.count == 0 ? .checks(registrant) : .redirects(registrant)
         let ticket = names.resolve(check.host, for: party) { [self] found in
             switch found {
-            case .success([]): finish(flight, .silent("is not reached: the name has no address"))
+            case .success([]): finish(flight, .timedOut("is not reached: the name has no address"))
             case .success(let addresses): admit(flight, at: addresses)
             case .failure(let failure): finish(flight, unresolved: "\(failure)")
             }
@@ -146,8 +146,8 @@ final class CheckRunner {
             case .timedOut:
                 let time = DurationText.text(
                     milliseconds: Int(check.timeout / TimeSpan.millisecond))
-                finish(flight, .silent("does not answer within \(time)"))
-            case .unreachable(let reason): finish(flight, .silent("is not reached: \(reason)"))
+                finish(flight, .timedOut("does not answer within \(time)"))
+            case .unreachable(let reason): finish(flight, .timedOut("is not reached: \(reason)"))
             case .notTried(let reason): finish(flight, .skipped(reason))
             }
         }

@@ -31,20 +31,20 @@ struct NodeLog: Sendable {
             logger.info(
                 "a node is removed from infra.discovery: it has sent no heartbeat for a lease",
                 metadata: fields(of: key))
-        case .evicted(let key, let silence, _), .evictedElsewhere(let key, let silence):
+        case .evicted(let key, let age, _), .evictedElsewhere(let key, let age):
             logger.info(
                 "instance evicted: its lease ran out",
-                metadata: fields(of: key, and: ["silent_seconds": "\(silence / TimeSpan.second)"]))
+                metadata: fields(of: key, and: ["silent_seconds": "\(age / TimeSpan.second)"]))
         case .superseded(let key, let new):
             logger.info(
                 "instance replaced: it goes when its lease ends",
                 metadata: fields(of: key, and: ["by": text(new.packed[new.hostname.range])]))
-        case .critical(let key, let verdict):
+        case .critical(let key, let crash):
             logger.info(
                 "instance critical: it takes no traffic",
                 metadata: fields(
                     of: key,
-                    and: ["reason": text(verdict.reason.text), "seen_by": text(verdict.observer)]))
+                    and: ["reason": text(crash.reason.text), "seen_by": text(crash.observer)]))
         case .recovered(let key):
             logger.info("instance recovered: its client was heard again", metadata: fields(of: key))
         case .checksChanged(let key, let health):
@@ -58,7 +58,7 @@ struct NodeLog: Sendable {
                     ]))
         case .livenessChanged(let key, let liveness):
             debug("instance is \(liveness.name)", key)
-        case .hidden(let key):
+        case .unlisted(let key):
             logger.info(
                 "instance unlisted: its checks have timed out for its remove_after",
                 metadata: fields(of: key))

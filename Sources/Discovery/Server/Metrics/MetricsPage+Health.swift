@@ -25,13 +25,13 @@ extension MetricsPage {
         text.gauge(
             "discovery_instances_hidden",
             help: "Instances that are unlisted, because their checks timed out for remove_after.",
-            report.health.hidden)
+            report.health.unlisted)
         text.gauge(
             "discovery_instances_suspected",
             help: "Instances under an indirect check. A lasting value suggests a broken link.",
             report.health.suspected)
         text.gauge(
-            "discovery_checks", help: "Checks that this node makes.", report.health.ownedChecks)
+            "discovery_checks", help: "Checks that this node makes.", report.health.ownChecks)
         text.gauge(
             "discovery_checks_waiting", help: "Checks that are due, and wait for a limit.",
             report.health.waitingChecks)

@@ -50,11 +50,11 @@ extension MetricsPage {
                 help: "How long the peer takes to respond to a small message.",
                 labels: labels, Int(roundTrip / TimeSpan.millisecond))
         }
-        if let silence = peer.silence {
+        if let age = peer.age {
             text.gauge(
                 "discovery_peer_silence_milliseconds",
                 help: "Time since the peer's last response. Up to 10,000 is normal.",
-                labels: labels, Int(silence / TimeSpan.millisecond))
+                labels: labels, Int(age / TimeSpan.millisecond))
         }
         // No action is held back, but released series stay.
         let queues = [

@@ -45,7 +45,7 @@ final class AckChecker: Checker {
             // The outbox for the peer was full and was emptied. A comparison finds the write, and
             // no client waits for that.
             if now.statistics.overflows != before.statistics.overflows { continue }
-            if write.witnesses.contains(where: { $0.host == peer.index }) { continue }
+            if write.heldBy.contains(where: { $0.host == peer.index }) { continue }
             // The peer may have been unreachable since.
             let failure = failed[Road(from: host.index, to: peer.index)] ?? .min
             if failure >= write.time { continue }
@@ -126,7 +126,7 @@ final class AckChecker: Checker {
     /// Whether a process that took the write is still running and has not evicted the instance
     /// since.
     private func isSafe(_ write: SourceWrite, _ world: World) -> Bool {
-        let holders = [(host: write.host, incarnation: write.incarnation)] + write.witnesses
+        let holders = [(host: write.host, incarnation: write.incarnation)] + write.heldBy
         return holders.contains { holder in
             let host = world.hosts[holder.host]
             let lost = evicted[Place(host: holder.host, key: write.key)] ?? .min

@@ -41,24 +41,24 @@ final class ConvergenceChecker: Checker {
         let lefts = left?.instances ?? []
         let rights = right?.instances ?? []
         let keys = (lefts + rights).map(\.key)
-        var isSilenceEqual = !world.dropsTrafficRules
+        var isAgeEqual = !world.dropsTrafficRules
         let pair = "\(leftHost.name) and \(rightHost.name) differ in \(Names.text(app)): "
         for key in keys {
             let one = lefts.first { $0.key == key }
             let two = rights.first { $0.key == key }
             // `CrashChecker` and `HealthChecker` say what nodes must show of health.
-            if one?.health != two?.health || states(one) != states(two) { isSilenceEqual = false }
-            if machineHealth(one) != machineHealth(two) { isSilenceEqual = false }
-            if one?.liveness != two?.liveness { isSilenceEqual = false }
+            if one?.health != two?.health || states(one) != states(two) { isAgeEqual = false }
+            if machineHealth(one) != machineHealth(two) { isAgeEqual = false }
+            if one?.liveness != two?.liveness { isAgeEqual = false }
             // The clocks of two nodes reach a tick of a warm-up at different times.
             if let one, let two, one.shapedWeight != nil,
                 ShapingChecker.mayWarmUp(one, at: leftHost, world)
                     || ShapingChecker.mayWarmUp(two, at: rightHost, world)
             {
-                isSilenceEqual = false
+                isAgeEqual = false
             }
             if one?.content.markedState != two?.content.markedState {
-                isSilenceEqual = false
+                isAgeEqual = false
                 if (leftHost.release == .earlier) != (rightHost.release == .earlier) { continue }
             }
             // The digest covers everything that is compared. The text below is only for people.
@@ -66,12 +66,12 @@ final class ConvergenceChecker: Checker {
             // Each node finds out by itself that the lease of an instance has run out.
             let held = max(one?.version ?? .min, two?.version ?? .min)
             if isSilent(key, held, world) {
-                isSilenceEqual = false
+                isAgeEqual = false
             } else {
                 return pair + "\(Names.text(key)) \(text(one)) and \(text(two))"
             }
         }
-        if isSilenceEqual, let left, let right, LatestTimestamp.differ(left.latest, right.latest) {
+        if isAgeEqual, let left, let right, LatestTimestamp.differ(left.latest, right.latest) {
             return pair + "latest_timestamp \(Trace.version(left.latest)) and "
                 + Trace.version(right.latest)
         }

@@ -29,7 +29,7 @@ final class CrashChecker: Checker {
     /// By provider: the host that heard it last, and those that have found its port open since its
     /// last register.
     private var hearers: [Int: Int] = [:]
-    private var witnesses: [Int: Set<Int>] = [:]
+    private var heldBy: [Int: Set<Int>] = [:]
     /// By provider: the connection of its last register or renewal.
     private var channels: [Int: UInt32] = [:]
     private var deaths: [Death] = []
@@ -38,7 +38,7 @@ final class CrashChecker: Checker {
         switch observation {
         case .received(let host, _, let request): heard(request, host)
         case .answered(_, _, let request, _): noteChannel(of: request, world)
-        case .probed(let host, let provider, .open): witnesses[provider]?.insert(host.index)
+        case .probed(let host, let provider, .open): heldBy[provider]?.insert(host.index)
         case .killed(let index): killed(world.providers[index], world)
         case .noted(let host, .critical(let key, let verdict))
         where verdict.observer.elementsEqual(host.address.utf8):
@@ -54,7 +54,7 @@ final class CrashChecker: Checker {
         guard case .provider(let index, _) = request.sender else { return }
         if case .client(.renew) = request.request { hearers[index] = host.index }
         guard case .client(.register) = request.request else { return }
-        (hearers[index], witnesses[index]) = (host.index, [])
+        (hearers[index], heldBy[index]) = (host.index, [])
         registers[Place(host: host.index, incarnation: host.incarnation, provider: index)] =
             request.sent
     }
@@ -101,7 +101,7 @@ final class CrashChecker: Checker {
             provider.firewall == .absent, provider.operation == nil,
             world.now - provider.lastSign > TimeSpan.second / 2,
             let hearer = hearers[provider.index],
-            witnesses[provider.index]?.contains(hearer) == true
+            heldBy[provider.index]?.contains(hearer) == true
         else { return }
         let isWatched =
             provider.process.connection.map { $0.id == channels[provider.index] } == true

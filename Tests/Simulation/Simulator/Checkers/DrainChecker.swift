@@ -12,7 +12,7 @@ final class DrainChecker: Checker {
         /// Whether the drain lasts longer than the world.
         var isLasting = false
         /// The processes that knew of the drain when the operator was answered.
-        var witnesses: [(host: Int, incarnation: Int)] = []
+        var heldBy: [(host: Int, incarnation: Int)] = []
         /// Whether a node had written the drain to its store by then.
         var isStored = false
     }
@@ -47,7 +47,7 @@ final class DrainChecker: Checker {
             last[report.key]?.unanswered -= 1
             let isLast = last[report.key]?.unanswered == 0
             last[report.key]?.isSafe = isLast && report.isStored != false
-            orders[report.key]?.witnesses = world.hosts
+            orders[report.key]?.heldBy = world.hosts
                 .filter { drains(of: $0, world)[report.key] != nil }
                 .map { ($0.index, $0.incarnation) }
             orders[report.key]?.isStored = report.isStored == true
@@ -102,14 +102,14 @@ final class DrainChecker: Checker {
         for provider in world.providers where known[provider.key] == nil {
             // Only the first order is sure to have been the last one: the clocks differ.
             guard let order = orders[provider.key], order.count == 1, order.isLasting,
-                let witness = order.witnesses.first(where: { witness in
-                    let host = world.hosts[witness.host]
+                let holder = order.heldBy.first(where: { holder in
+                    let host = world.hosts[holder.host]
                     return order.isStored
-                        || host.isRunning && host.incarnation == witness.incarnation
+                        || host.isRunning && host.incarnation == holder.incarnation
                 })
             else { continue }
             return "no node knows the drain of \(Names.text(provider.key)), which "
-                + "\(world.hosts[witness.host].name) knew"
+                + "\(world.hosts[holder.host].name) knew"
         }
         return nil
     }

@@ -42,7 +42,9 @@ final class HealthChecker: Checker {
         // All nodes of the zone check an instance that is silent.
         let isSilent =
             profile.service == .hanging || (profile.ttl != nil && provider.state == .dead)
-        if profile.probe != nil, !isSilent, let what = misowned(provider, among: aware, world) {
+        if profile.probe != nil, !isSilent,
+            let what = wrongCheckingNode(provider, among: aware, world)
+        {
             return "\(name) \(what)"
         }
         if let host = world.hosts.first(where: { missesRenewals($0, of: provider, aware, world) }) {
@@ -93,7 +95,9 @@ final class HealthChecker: Checker {
         return host.clock.moment(at: world.now).wall - renewed > 2 * GoNode.renewalInterval
     }
 
-    private func misowned(_ provider: Provider, among aware: [Host], _ world: World) -> String? {
+    private func wrongCheckingNode(_ provider: Provider, among aware: [Host], _ world: World)
+        -> String?
+    {
         guard let all = checkers[provider.index] else { return "is checked by no node" }
         // A delayed inquiry still asks for checks.
         let delay = world.options.faults.contains(.delays) ? world.options.slowestDelay : .zero

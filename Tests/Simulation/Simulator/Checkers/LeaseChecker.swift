@@ -28,7 +28,7 @@ final class LeaseChecker: Checker {
     private var evictions: [[Instant]] = []
     private var counts: [Int] = []
     /// How long the instances that were evicted in this step had been silent.
-    private var silences: [TimeSpan] = []
+    private var heartbeatAges: [TimeSpan] = []
     private static let percentMax = NodeSettings().evictionPercentMax
     private static let overduePercentMax = NodeSettings().overduePercentMax
 
@@ -40,7 +40,7 @@ final class LeaseChecker: Checker {
         case .willStep(let host):
             if counts.count != world.hosts.count { reset(world) }
             counts[host.index] = host.own?.node.instanceCount ?? 0
-            silences = []
+            heartbeatAges = []
         case .stepped(let host): return unprotected(host, world)
         case .noted(let host, let note):
             switch note {
@@ -54,9 +54,9 @@ final class LeaseChecker: Checker {
                 // There is evidence, so this eviction does not count towards the share of a minute.
                 counts[host.index] -= 1
                 return unrenewed(key, host, world)
-            case .evicted(let key, let silence, _):
+            case .evicted(let key, let age, _):
                 if tried.remove(Place(host: host.index, key: key)) != nil {
-                    silences.append(silence)
+                    heartbeatAges.append(age)
                 }
                 return evicted(key, host, world)
             default: break
@@ -137,12 +137,13 @@ final class LeaseChecker: Checker {
     /// Checks that the node did not have to protect the instances that it has evicted. They were
     /// late when it decided, so they are added to the late ones.
     private func unprotected(_ host: Host, _ world: World) -> String? {
-        guard let own = host.own, silences.contains(where: { $0 < world.options.ceiling }) else {
+        guard let own = host.own, heartbeatAges.contains(where: { $0 < world.options.ceiling })
+        else {
             return nil
         }
-        let overdue = own.node.overdueCount + silences.count
-        let expected = own.node.expectedCount + silences.count
-        silences = []
+        let overdue = own.node.overdueCount + heartbeatAges.count
+        let expected = own.node.expectedCount + heartbeatAges.count
+        heartbeatAges = []
         if overdue <= max(1, expected * LeaseChecker.overduePercentMax / 100) { return nil }
         // Heartbeats that only wait for a thin link start no self-preservation.
         if world.awaitsHeartbeats(host) { return nil }
@@ -175,13 +176,13 @@ final class LeaseChecker: Checker {
                         let provider = world.providers.first { $0.key == instance.key }
                         // After a pause a node starts every lease anew.
                         let sign = max(provider?.lastSign ?? .zero, host.resumed)
-                        let silence = world.now - sign
+                        let age = world.now - sign
                         // Perhaps only one instance per minute may be evicted, so many of them take
                         // their time.
                         let longest = world.options.ceiling + 5 * TimeSpan.minute
-                        if silence > longest {
+                        if age > longest {
                             return "\(host.name) still holds \(Names.text(instance.key)), silent "
-                                + "for \(Trace.text(silence)) s"
+                                + "for \(Trace.text(age)) s"
                         }
                     }
                 }

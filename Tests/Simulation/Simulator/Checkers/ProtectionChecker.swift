@@ -130,7 +130,7 @@ final class ProtectionChecker: Checker {
     }
 
     private func evictedDespiteProtection(_ note: Note, _ host: Host, _ world: World) -> String? {
-        guard case .evicted(let key, let silence, nil) = note, silence < world.options.ceiling,
+        guard case .evicted(let key, let age, nil) = note, age < world.options.ceiling,
             zones(of: key, at: host, world).allSatisfy({
                 protected.contains(Scope(host: host.index, zone: $0))
             })
@@ -147,7 +147,7 @@ final class ProtectionChecker: Checker {
 
     /// Whether the checker can tell that a node must protect something. It cannot if messages can
     /// make a renewal look more recent than it is.
-    private func knowsSilence(_ world: World) -> Bool {
+    private func knowsOverdue(_ world: World) -> Bool {
         world.options.goNodes.isEmpty
             && world.options.faults.isDisjoint(with: FaultKind.makingYounger)
     }
@@ -185,8 +185,8 @@ final class ProtectionChecker: Checker {
         else { return nil }
         holdings[host.index]?.nextLook = world.now + ProtectionChecker.lookInterval
         let whole = protected.isEmpty ? nil : wholeSince(world)
-        let knowsSilence = knowsSilence(world)
-        guard knowsSilence || whole != nil else { return nil }
+        let knowsOverdue = knowsOverdue(world)
+        guard knowsOverdue || whole != nil else { return nil }
         let missed = world.options.lease * 2 / 3
         let slack =
             world.options.faults.contains(.duplication)
@@ -210,7 +210,7 @@ final class ProtectionChecker: Checker {
             let scope = Scope(host: host.index, zone: zone)
             if protected.contains(scope) {
                 if whole != nil, let what = mustLeave(scope, count, host, world) { return what }
-            } else if knowsSilence {
+            } else if knowsOverdue {
                 if let what = mustEnter(scope, count, host, world) { return what }
             }
         }

@@ -77,12 +77,12 @@ final class ResurrectionChecker: Checker {
     private func risen(
         _ instance: Instance, _ place: Place, _ host: Host, _ world: World
     ) -> String? {
-        let silence = world.now - (signs[instance.key] ?? world.now)
+        let age = world.now - (signs[instance.key] ?? world.now)
         guard evicted.removeValue(forKey: place) == instance.version,
-            silence > world.options.lease + 10 * TimeSpan.second + 2 * world.longestTransit,
+            age > world.options.lease + 10 * TimeSpan.second + 2 * world.longestTransit,
             world.options.faults.isDisjoint(with: FaultKind.makingYounger)
         else { return nil }
         return "\(host.name) holds \(Names.text(instance.key)) again, which ran out there and has "
-            + "been silent for \(Trace.text(silence)) s"
+            + "been silent for \(Trace.text(age)) s"
     }
 }

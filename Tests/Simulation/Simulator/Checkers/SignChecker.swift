@@ -82,7 +82,7 @@ final class SignChecker: Checker {
     private func claims(in changes: Changes, _ host: Host, _ world: World) -> String? {
         for renewal in changes.renewals {
             let key = changes.key(of: renewal)
-            if let what = judge(key, renewal.silence, host, world) { return what }
+            if let what = judge(key, renewal.age, host, world) { return what }
         }
         return claims(in: changes.records, host, world)
     }
@@ -91,8 +91,8 @@ final class SignChecker: Checker {
         switch reply {
         case .changes(let reply): claims(in: reply.newer, host, world)
         case .entries(let differences): claims(in: differences.records, host, world)
-        case .same, .digests, .groups, .later, .events, .history, .consumers, .testimonies,
-            .conclusions:
+        case .same, .digests, .groups, .later, .events, .history, .consumers, .checkResponses,
+            .zoneResults:
             nil
         }
     }
@@ -100,7 +100,7 @@ final class SignChecker: Checker {
     private func claims(in records: [Record], _ host: Host, _ world: World) -> String? {
         for record in records {
             guard record.state != nil else { continue }
-            if let what = judge(record.key, record.silence, host, world) { return what }
+            if let what = judge(record.key, record.age, host, world) { return what }
         }
         return nil
     }
@@ -109,12 +109,12 @@ final class SignChecker: Checker {
     /// for long make a renewal look more recent than it is. So do Go nodes, whose messages do not
     /// say when the client renewed.
     private func judge(
-        _ key: InstanceKey, _ silence: TimeSpan, _ host: Host, _ world: World
+        _ key: InstanceKey, _ age: TimeSpan, _ host: Host, _ world: World
     ) -> String? {
         guard world.options.faults.isDisjoint(with: FaultKind.makingYounger), let sign = given[key],
-            silence + SignChecker.slack + 2 * world.longestTransit < world.now - sign
+            age + SignChecker.slack + 2 * world.longestTransit < world.now - sign
         else { return nil }
-        return "\(host.name) tells that \(Names.text(key)) renewed \(Trace.text(silence)) s ago, "
+        return "\(host.name) tells that \(Names.text(key)) renewed \(Trace.text(age)) s ago, "
             + "which it did \(Trace.text(world.now - sign)) s ago"
     }
 

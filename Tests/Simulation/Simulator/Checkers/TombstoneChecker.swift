@@ -24,7 +24,7 @@ final class TombstoneChecker: Checker {
             case .exchanged = reply.outcome, let zone = world.host(at: call.address)?.zone
         else { return nil }
         for record in changes.records
-        where record.isLasting && record.silence > TimeSpan.day {
+        where record.isLasting && record.age > TimeSpan.day {
             let count = deliveries[[host.index, zone]]?[record.key, default: 0] ?? 0
             deliveries[[host.index, zone], default: [:]][record.key] = count + 1
             if count >= starts[zone, default: 0] + Self.repeatsMax {

@@ -146,8 +146,8 @@ final class GoNode {
         if ticks.isMultiple(of: 30) { expectation = 2 * instances.count }
         var expired = sortedKeys.filter { key in
             guard let stored = instances[key] else { return false }
-            let silence = now.wall - stored.renewed
-            return silence > TimeSpan.hour || (!isProtected && silence > GoNode.lease)
+            let age = now.wall - stored.renewed
+            return age > TimeSpan.hour || (!isProtected && age > GoNode.lease)
         }
         let limit = instances.count - instances.count * 85 / 100
         while expired.count > limit {
@@ -200,13 +200,13 @@ final class GoNode {
                 Record.State(
                     content: stored.content, status: stored.status,
                     registered: stored.registered, upSince: stored.up)),
-            silence: GoNode.silence(now.wall - stored.renewed))
+            age: GoNode.age(now.wall - stored.renewed))
     }
 
     /// The silence as it is read from a fetch/all. Negative if the clock was set back since,
     /// because the true one is unknown then.
-    private static func silence(_ silence: TimeSpan) -> TimeSpan {
-        silence > -2 * TimeSpan.second ? max(.zero, silence) : silence
+    private static func age(_ age: TimeSpan) -> TimeSpan {
+        age > -2 * TimeSpan.second ? max(.zero, age) : age
     }
 
     /// One fetch/all of the start is over. `records`: nil if the answer did not tell what there is.
@@ -218,7 +218,7 @@ final class GoNode {
             guard let state = record.state else { continue }
             _ = store(
                 record.key, state.content, state.status, version: record.version,
-                renewed: now.wall - record.silence, at: now)
+                renewed: now.wall - record.age, at: now)
         }
         pulling -= 1
         if pulling == 0 { acts.append(.listen) }

@@ -125,7 +125,7 @@ final class DeadTrafficChecker: Checker {
     ) -> Bool {
         let (profile, lease) = (provider.profile, world.options.lease)
         let near = world.hosts.filter { $0.zone == provider.zone && $0.isServing }
-        guard let offSince = provider.offSince, facts.hasWitness(host, of: provider, world),
+        guard let offSince = provider.offSince, facts.reachesZoneNode(host, of: provider, world),
             near.allSatisfy({ facts.holds(provider, at: $0) }), facts.holds(provider, at: host),
             profile.hasChecks || accepted[provider.index] ?? .max < offSince - 3 * TimeSpan.second
         else { return false }

@@ -114,7 +114,7 @@ final class Facts: Checker {
     }
 
     /// Whether the host talks to any node of the instance's zone.
-    func hasWitness(_ host: Host, of provider: Provider, _ world: World) -> Bool {
+    func reachesZoneNode(_ host: Host, of provider: Provider, _ world: World) -> Bool {
         world.hosts.contains { $0.zone == provider.zone && talksSince[host.index][$0.index] != nil }
     }
 

@@ -89,7 +89,7 @@ final class HealingChecker: Checker {
         guard profile.isPermanent else { return false }
         // What is still listed after so long a time is kept by failing open, or because no node of
         // its zone is reachable.
-        guard facts.hasWitness(host, of: provider, world) else {
+        guard facts.reachesZoneNode(host, of: provider, world) else {
             return facts.lastRewiring < settled
         }
         return facts.lastRewiring < settled - profile.decision

@@ -6,14 +6,14 @@ final class UnearnedChecker: Checker {
     let name = "unearned"
     let seesSteps = true
 
-    private struct Evidence: Hashable {
+    private struct Failure: Hashable {
         let key: InstanceKey
         let version: RecordVersion
     }
 
     private let facts: Facts
     /// When the first node had the evidence, by the world's time.
-    private var times: [Evidence: TimeSpan] = [:]
+    private var times: [Failure: TimeSpan] = [:]
     /// By host and instance: the time of the evidence that the node has shown last.
     private var shown: [Int: [InstanceKey: TimeSpan]] = [:]
     /// By host and instance: the registration that the node held then.
@@ -29,7 +29,7 @@ final class UnearnedChecker: Checker {
                 ["503", "refuses connections"].contains(where: { health.reason.text.ends(with: $0) }
                 )
             else { break }
-            let evidence = Evidence(key: key, version: health.since)
+            let evidence = Failure(key: key, version: health.since)
             // What a starting node is the first to show comes from its store, and may be old.
             if times[evidence] == nil, host.isListening { times[evidence] = world.now }
             shown[host.index]?[key] = times[evidence]

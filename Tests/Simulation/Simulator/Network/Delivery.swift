@@ -130,7 +130,7 @@ enum Delivery {
                 Record.State(
                     content: instance.shown, status: instance.status,
                     registered: instance.registered, upSince: instance.upSince)),
-            silence: max(.zero, wall - renewed))
+            age: max(.zero, wall - renewed))
     }
 
     /// The `code` that the answer has in JSON.

@@ -25,7 +25,7 @@ struct SourceWrite {
     var wall = WallTime.min
     var isAcknowledged = false
     /// The processes that had the write when it was acknowledged.
-    var witnesses: [(host: Int, incarnation: Int)] = []
+    var heldBy: [(host: Int, incarnation: Int)] = []
 }
 
 /// All writes of clients in the order of the world's time, also for each instance.
@@ -42,7 +42,7 @@ struct Oracle {
 
     var nextNumber: Int { writes.count }
 
-    mutating func doubt(_ key: InstanceKey) { uncertain.insert(key) }
+    mutating func markUncertain(_ key: InstanceKey) { uncertain.insert(key) }
 
     mutating func change(_ number: Int, _ change: (inout SourceWrite) -> Void) {
         change(&writes[number])

@@ -41,12 +41,12 @@ extension World {
                 switch port(of: provider, from: host) {
                 case .open: .connected
                 case .refused: .failed("refuses connections")
-                case .unknown: .silent("does not answer")
+                case .unknown: .timedOut("does not answer")
                 }
             } else if network.isCut(machine: index, from: host)
                 || provider.profile.service == .hanging
             {
-                .silent("does not answer")
+                .timedOut("does not answer")
             } else if run.check.kind == .http, isUp {
                 .status(isSick(index) ? 503 : 200)
             } else {
@@ -54,7 +54,7 @@ extension World {
             }
         trace.add(now, host.name, "checks", "p\(index): \(result)")
         see(.checked(host, provider: index))
-        let delay = if case .silent = result { run.check.timeout } else { TimeSpan.millisecond }
+        let delay = if case .timedOut = result { run.check.timeout } else { TimeSpan.millisecond }
         queue.push(
             .input(host: host.index, incarnation: host.incarnation, .checked(run.id, result)),
             at: now + delay)

@@ -28,8 +28,8 @@ enum Defect: Equatable {
         case (.pingsOnly(direction), .exchange(.changes(let changes))):
             return changes == Changes(isSameZone: changes.isSameZone) ? TimeSpan.zero : nil
         case (.pingsOnly(direction), .exchange(.entries)),
-            (.pingsOnly(direction), .exchange(.inquiries)),
-            (.pingsOnly(direction), .exchange(.conclusions)):
+            (.pingsOnly(direction), .exchange(.checkRequests)),
+            (.pingsOnly(direction), .exchange(.zoneResults)):
             return nil
         default: return .zero
         }

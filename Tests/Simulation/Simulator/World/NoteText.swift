@@ -15,13 +15,13 @@ struct NoteText {
         case .replaced(let instance):
             NoteText(what: "replaced", key: instance.key) { " \(Trace.version(instance.version))" }
         case .removed(let key): NoteText(what: "removed", key: key) { "" }
-        case .hidden(let key): NoteText(what: "hidden", key: key) { "" }
+        case .unlisted(let key): NoteText(what: "hidden", key: key) { "" }
         case .survivedCancel(let instance), .reinstated(let instance):
             NoteText(what: "kept", key: instance.key) { " \(Trace.version(instance.version))" }
-        case .evicted(let key, let silence, _):
-            NoteText(what: "evicted", key: key) { " silent for \(Trace.text(silence)) s" }
-        case .evictedElsewhere(let key, let silence):
-            NoteText(what: "lapsed", key: key) { " silent for \(Trace.text(silence)) s" }
+        case .evicted(let key, let age, _):
+            NoteText(what: "evicted", key: key) { " silent for \(Trace.text(age)) s" }
+        case .evictedElsewhere(let key, let age):
+            NoteText(what: "lapsed", key: key) { " silent for \(Trace.text(age)) s" }
         case .ruleChanged(.drain(let key), let drain):
             NoteText(what: "drained", key: key) { " for \(Trace.text(drain.length)) s" }
         case .ruleExpired(.drain(let key)): NoteText(what: "undrained", key: key) { "" }

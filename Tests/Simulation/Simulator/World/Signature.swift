@@ -26,8 +26,9 @@ enum Signature {
         case .events(let query): Names.fold(query.app.packed, from: 7)
         case .history: 9
         case .consumers: 10
-        case .conclusions: 11
-        case .inquiries(let inquiries): inquiries.reduce(8) { Names.fold($1.key.packed, from: $0) }
+        case .zoneResults: 11
+        case .checkRequests(let checkRequests):
+            checkRequests.reduce(8) { Names.fold($1.key.packed, from: $0) }
         }
     }
 
@@ -48,8 +49,8 @@ enum Signature {
         case .exchange(.events): "events"
         case .exchange(.history): "history"
         case .exchange(.consumers): "consumers"
-        case .exchange(.inquiries): "inquiries"
-        case .exchange(.conclusions(let query)): query.after == nil ? "notice" : "conclusions"
+        case .exchange(.checkRequests): "inquiries"
+        case .exchange(.zoneResults(let query)): query.after == nil ? "notice" : "conclusions"
         }
     }
 
@@ -57,7 +58,7 @@ enum Signature {
         let name = name(request)
         switch request {
         case .nodes, .fetchAll, .exchange(.events), .exchange(.history), .exchange(.consumers),
-            .exchange(.conclusions):
+            .exchange(.zoneResults):
             return name
         case .write(let write):
             return "\(name) \(Names.text(write.key)) \(Trace.version(write.version))"
@@ -73,8 +74,8 @@ enum Signature {
             return "\(name)\(changes.isSameZone ? "" : " across zones")"
                 + (renewals.isEmpty ? "" : " renew \(renewals.joined(separator: " "));")
                 + text(changes.records)
-        case .exchange(.inquiries(let inquiries)):
-            let list = inquiries.map { Names.text($0.key) + ($0.ageMax == nil ? "" : "?") }
+        case .exchange(.checkRequests(let checkRequests)):
+            let list = checkRequests.map { Names.text($0.key) + ($0.ageMax == nil ? "" : "?") }
             return "\(name) \(list.joined(separator: " "))"
         case .exchange(.compare(let sum, _, _)): return "\(name) \(String(sum, radix: 16))"
         case .exchange(.entries(let entries)):
@@ -99,7 +100,7 @@ enum Signature {
                 case .rule(let rule): rule.isEnd ? "ended" : "ordered"
                 }
             return " \(verb) \(Names.text(record.key)) \(Trace.version(record.version)) "
-                + "(\(Trace.text(record.silence)))"
+                + "(\(Trace.text(record.age)))"
         }.joined(separator: ",")
     }
 
@@ -114,13 +115,13 @@ enum Signature {
         case .all(let holdings): return "\(text(holdings.records))"
         case .exchanged(.changes(let reply)):
             return "wants \(reply.wanted), heard \(reply.heard.count), newer\(text(reply.newer))"
-        case .exchanged(.testimonies(let testimonies)):
-            return testimonies.map { testimony in
-                "\(testimony.inquiry): \(testimony.isRecent ? "" : "earlier ")"
-                    + testimony.findings.map { "\($0)" }.joined(separator: " ")
+        case .exchanged(.checkResponses(let checkResponses)):
+            return checkResponses.map { response in
+                "\(response.request): \(response.isRecent ? "" : "earlier ")"
+                    + response.statuses.map { "\($0)" }.joined(separator: " ")
             }.joined(separator: ", ")
-        case .exchanged(.conclusions(let page)):
-            return page.conclusions.map { "\(Names.text($0.key)) \($0.isDown ? "down" : "up")" }
+        case .exchanged(.zoneResults(let page)):
+            return page.zoneResults.map { "\(Names.text($0.key)) \($0.isDown ? "down" : "up")" }
                 .joined(separator: ", ")
         case .exchanged(.later): return "later"
         case .exchanged(.same): return "same"

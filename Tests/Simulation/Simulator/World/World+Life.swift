@@ -95,7 +95,7 @@ extension World {
 
     private var goSettings: GoSettings {
         var settings = GoSettings()
-        settings.silenceMax = options.lease / 3
+        settings.renewalAgeMax = options.lease / 3
         settings.fetchAllInterval = options.fetchAllInterval
         if options.faults.contains(.tightLimits) {
             settings.writesMax = 1

@@ -47,7 +47,7 @@ extension World {
         let isThin = options.faults.contains(.thinLinks)
         return host.own?.node.peerReports(at: host.clock.moment(at: now)).contains {
             $0.zone != host.zoneName && $0.heartbeatLag > TimeSpan.second
-                && (isThin || $0.silence ?? .max < 25 * TimeSpan.second)
+                && (isThin || $0.age ?? .max < 25 * TimeSpan.second)
         } == true
     }
 }

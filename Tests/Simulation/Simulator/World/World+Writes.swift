@@ -26,7 +26,7 @@ extension World {
             guard let after, after.version != writing.before?.version else {
                 // The node has refused the write. A `set` may also be queued for a later step: then
                 // its version is unknown.
-                if writing.kind == .set { oracle.doubt(writing.key) }
+                if writing.kind == .set { oracle.markUncertain(writing.key) }
                 return add(writing, version: .min, signature: 0)
             }
             version = after.version
@@ -72,7 +72,7 @@ extension World {
         guard oracle.writes[number].version != .min else { return }
         let key = oracle.writes[number].key
         let version = oracle.writes[number].version
-        var witnesses: [(host: Int, incarnation: Int)] = []
+        var heldBy: [(host: Int, incarnation: Int)] = []
         for other in hosts where other !== host && other.own != nil && other.zone == host.zone {
             let held = instance(key, on: other)
             let isCancel = oracle.writes[number].kind == .cancel
@@ -80,11 +80,11 @@ extension World {
                 isCancel
                 ? held == nil && oracle.writes[number].holders.contains(other.index)
                 : (held?.version ?? .min) >= version
-            if holds { witnesses.append((other.index, other.incarnation)) }
+            if holds { heldBy.append((other.index, other.incarnation)) }
         }
         oracle.change(number) {
             $0.isAcknowledged = true
-            $0.witnesses = witnesses
+            $0.heldBy = heldBy
         }
         let elapsed = host.clock.moment(at: now).monotonic - request.monotonic
         see(.acknowledged(oracle.writes[number], elapsed: elapsed))

@@ -28,7 +28,7 @@ import Testing
         + #""dirty_timestamp":0,"latest_timestamp":0}"#
 
     private func record(
-        hostname: String = "h1", silence: TimeSpan = 0, metadata: [InstanceContent.Entry]? = nil,
+        hostname: String = "h1", age: TimeSpan = 0, metadata: [InstanceContent.Entry]? = nil,
         env: String = "dev"
     ) throws -> Record {
         let key = InstanceKey(
@@ -40,7 +40,7 @@ import Testing
         let state = Record.State(
             content: try #require(content), status: .up, registered: 1, upSince: 2)
         return Record(
-            key: try #require(key), version: 17, kind: .instance(state), silence: silence)
+            key: try #require(key), version: 17, kind: .instance(state), age: age)
     }
 
     private func reading(
@@ -64,11 +64,11 @@ import Testing
     }
 
     @Test(arguments: [("1", Record.noHeartbeat), ("2", 7)])
-    func `the register of a withdrawn instance is no heartbeat`(renewed: String, silence: TimeSpan)
+    func `the register of a withdrawn instance is no heartbeat`(renewed: String, age: TimeSpan)
         throws
     {
         let text = Self.instance(metadata: #"{"discovery.drain":"17 1 1"}"#, renewed: renewed)
-        let held = try record(silence: silence, metadata: [entry("discovery.drain", "17 1 1")])
+        let held = try record(age: age, metadata: [entry("discovery.drain", "17 1 1")])
         let body = bytes(#"{"code":0,"data":{"a.b":[\#(text)]}}"#)
         #expect(reading(.fetchAll, body, now: 9) == holdings([held]))
     }
@@ -112,7 +112,7 @@ import Testing
             return
         }
         #expect(record.key == instance.key && record.version == instance.version)
-        #expect(record.state?.content == instance.content && record.silence == 0)
+        #expect(record.state?.content == instance.content && record.age == 0)
         let refused = answerText(Rejection("zone is required").outcome)
         #expect(outcome(.write, refused) == .answered(code: -400, nil))
         #expect(
@@ -213,9 +213,9 @@ import Testing
             ("1700000000123456789", Self.stamp - 3 * Self.second, -3 * Self.second),
             ("-9223372036854775808", 1, .max), ("9223372036854775807", -2, 0),
         ]
-        for (renewed, now, silence) in table {
+        for (renewed, now, age) in table {
             let read = all(#"{"a.b":[\#(Self.instance(renewed: renewed))]}"#, now: now)
-            #expect(read == holdings([try record(silence: silence)]))
+            #expect(read == holdings([try record(age: age)]))
         }
     }
 

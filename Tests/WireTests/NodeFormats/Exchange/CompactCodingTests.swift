@@ -7,7 +7,7 @@ import Testing
 struct CompactCodingTests {
     private func heartbeat(_ digest: UInt64) -> Changes.Renewal {
         var renewal = Changes.Renewal(
-            key: ByteRange(start: 0, count: 0), version: .zero, silence: 300 * TimeSpan.millisecond)
+            key: ByteRange(start: 0, count: 0), version: .zero, age: 300 * TimeSpan.millisecond)
         renewal.digest = digest
         return renewal
     }
@@ -28,7 +28,7 @@ struct CompactCodingTests {
         var changes = Changes(isSameZone: false)
         changes.bytes = [1, 101, 1, 97, 1, 122, 1, 104]
         let named = Changes.Renewal(
-            key: ByteRange(start: 0, count: 8), version: RecordVersion(5), silence: .zero)
+            key: ByteRange(start: 0, count: 8), version: RecordVersion(5), age: .zero)
         changes.renewals = [heartbeat(0), heartbeat(.max), named, heartbeat(3)]
         let written = bytes(changes)
         #expect(try ExchangeReader.exchange(written.span) == .changes(changes))

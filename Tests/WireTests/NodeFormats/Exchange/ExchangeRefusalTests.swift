@@ -174,7 +174,7 @@ import Testing
             Issue.record("not read as changes")
             return
         }
-        #expect(changes.records.map(\.silence) == [0, 0])
+        #expect(changes.records.map(\.age) == [0, 0])
         #expect(changes.records.map(\.version) == [.min, 7])
         let state = try #require(changes.records[0].state)
         #expect(state.registered == WallTime(-1) && state.upSince == .min)

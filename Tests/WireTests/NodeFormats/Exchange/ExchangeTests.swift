@@ -43,13 +43,13 @@ import Testing
                 metadata: [entry("a", "b")]))
         let state = Record.State(content: content, status: .waiting, registered: 1, upSince: 2)
         return Record(
-            key: instanceKey, version: 7, kind: .instance(state), origin: bytes("n:1"), silence: 3)
+            key: instanceKey, version: 7, kind: .instance(state), origin: bytes("n:1"), age: 3)
     }
 
     private static let cancelled = Record(
-        key: instanceKey, version: -1, kind: .cancelled, silence: 9)
+        key: instanceKey, version: -1, kind: .cancelled, age: 9)
     private static let evicted = Record(
-        key: instanceKey, version: 5, kind: .evicted, silence: 8)
+        key: instanceKey, version: 5, kind: .evicted, age: 8)
 
     private static let heldBytes =
         key + int(7) + int(3) + "03 6e3a31" + "02" + int(1) + int(2) + "00000014" + content
@@ -63,7 +63,7 @@ import Testing
         changes.bytes = bytes("--") + Self.hex(Self.key)
         changes.renewals = [
             Changes.Renewal(
-                key: ByteRange(start: 2, count: 10), version: 5, silence: 2 * TimeSpan.millisecond)
+                key: ByteRange(start: 2, count: 10), version: 5, age: 2 * TimeSpan.millisecond)
         ]
         changes.records = [try Self.held(), Self.cancelled, Self.evicted]
         let entries = Entries(
@@ -93,7 +93,7 @@ import Testing
     @Test func `answers have these bytes`() throws {
         var changes = ChangesReply()
         changes.wanted = [2]
-        changes.heard = [ChangesReply.Heard(renewal: 3, silence: 4 * TimeSpan.millisecond)]
+        changes.heard = [ChangesReply.Heard(renewal: 3, age: 4 * TimeSpan.millisecond)]
         changes.newer = [try Self.held()]
         changes.refused = [Self.instanceKey]
         var differences = Differences()
@@ -169,21 +169,21 @@ import Testing
             (0, 0), (1, 1), (999_999, 1), (1_000_000, 1), (1_000_001, 2), (-5, 0),
             (.max, 4_294_967_295),
         ]
-        for (silence, milliseconds) in table {
+        for (age, milliseconds) in table {
             var changes = Changes(isSameZone: false)
             changes.bytes = Self.hex(Self.key)
             changes.renewals = [
                 Changes.Renewal(
-                    key: ByteRange(start: 0, count: 10), version: 1, silence: silence)
+                    key: ByteRange(start: 0, count: 10), version: 1, age: age)
             ]
             let read = try ExchangeReader.exchange(Self.written(.changes(changes)).span)
-            changes.renewals[0].silence = milliseconds * TimeSpan.millisecond
+            changes.renewals[0].age = milliseconds * TimeSpan.millisecond
             #expect(read == .changes(changes))
 
             var reply = ChangesReply()
-            reply.heard = [ChangesReply.Heard(renewal: 0, silence: silence)]
+            reply.heard = [ChangesReply.Heard(renewal: 0, age: age)]
             let answer = try ExchangeReader.reply(Self.written(.changes(reply)).span)
-            reply.heard[0].silence = milliseconds * TimeSpan.millisecond
+            reply.heard[0].age = milliseconds * TimeSpan.millisecond
             #expect(answer == .changes(reply))
         }
     }
@@ -191,11 +191,11 @@ import Testing
     /// A Go node whose clock was set back cannot tell how long an instance is silent.
     @Test func `a silence that is not known is sent as none`() throws {
         var record = try Self.held()
-        record.silence = -5
+        record.age = -5
         var changes = Changes(isSameZone: true)
         changes.records = [record]
         let read = try ExchangeReader.exchange(Self.written(.changes(changes)).span)
-        changes.records[0].silence = 0
+        changes.records[0].age = 0
         #expect(read == .changes(changes))
     }
 
@@ -221,7 +221,7 @@ import Testing
                     hostname: bytes("h\(index)")))
             let range = ByteRange(start: changes.bytes.count, count: key.packed.count)
             changes.bytes += key.packed
-            changes.renewals.append(Changes.Renewal(key: range, version: 1, silence: 0))
+            changes.renewals.append(Changes.Renewal(key: range, version: 1, age: 0))
         }
         guard
             case .changes(let read) = try ExchangeReader.exchange(

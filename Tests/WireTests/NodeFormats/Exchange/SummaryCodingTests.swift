@@ -7,11 +7,11 @@ struct SummaryCodingTests {
     private let groups = DigestGroups(selection: 1 << 63 | 1, digests: [.max, 0])
 
     @Test func `requests are read as they were written`() throws {
-        let notice = ConclusionQuery(sender: NodeID(.max))
+        let notice = ZoneResultQuery(sender: NodeID(.max))
         var query = notice
-        (query.after, query.bytesMax) = (ConclusionPosition(), 1_024)
+        (query.after, query.bytesMax) = (ZoneResultPosition(), 1_024)
         let compare = Exchange.compare(digest: 1, rules: [2, 3], groups: groups)
-        for request in [.conclusions(notice), .conclusions(query), compare] {
+        for request in [.zoneResults(notice), .zoneResults(query), compare] {
             var bytes: [UInt8] = []
             ExchangeWriter.append(request, in: .v2, to: &bytes)
             #expect(try ExchangeReader.exchange(bytes.span) == request)
@@ -19,12 +19,14 @@ struct SummaryCodingTests {
     }
 
     @Test func `responses are read as they were written`() throws {
-        let gone = Conclusion(key: InstanceKey(packed: [1, 97, 1, 98, 1, 99, 1, 100]))
-        var (down, page) = (gone, ConclusionPage())
-        (down.signature, down.isDown, down.testimony) = (7, true, Testimony(findings: [.silent]))
-        (page.conclusions, page.hasMore, page.panel) = ([gone, down], true, .max)
+        let gone = ZoneResult(key: InstanceKey(packed: [1, 97, 1, 98, 1, 99, 1, 100]))
+        var (down, page) = (gone, ZoneResultPage())
+        (down.signature, down.isDown, down.response) = (
+            7, true, IndirectCheckResponse(statuses: [.timedOut])
+        )
+        (page.zoneResults, page.hasMore, page.panel) = ([gone, down], true, .max)
         (page.end.epoch, page.end.count) = (.max, 300)
-        for reply in [ExchangeReply.conclusions(page), .groups(groups, isComplete: true)] {
+        for reply in [ExchangeReply.zoneResults(page), .groups(groups, isComplete: true)] {
             var bytes: [UInt8] = []
             ExchangeWriter.append(reply, in: .v2, to: &bytes)
             #expect(try ExchangeReader.reply(bytes.span) == reply)

@@ -13,7 +13,7 @@ import Testing
     private static let seven = "0700000000000000"
 
     private static func record(_ kind: Record.Kind) -> Record {
-        var record = Record(key: key, version: 7, kind: kind, origin: [0x6F], silence: 300)
+        var record = Record(key: key, version: 7, kind: kind, origin: [0x6F], age: 300)
         if record.rule != nil { record.key = key.drain }
         return record
     }
@@ -25,7 +25,7 @@ import Testing
         var changes = Changes(isSameZone: true)
         changes.bytes = Self.key.packed
         changes.renewals = [
-            .init(key: ByteRange(start: 0, count: 10), version: 7, silence: TimeSpan.second)
+            .init(key: ByteRange(start: 0, count: 10), version: 7, age: TimeSpan.second)
         ]
         changes.records = [
             .instance(.init(content: content, status: .waiting, registered: 7, upSince: 7)),
@@ -63,7 +63,7 @@ import Testing
     @Test func `responses have the bytes of the manual`() throws {
         var reply = ChangesReply()
         (reply.wanted, reply.refused) = ([1, 2], [Self.key])
-        reply.heard = [.init(renewal: 3, silence: TimeSpan.millisecond)]
+        reply.heard = [.init(renewal: 3, age: TimeSpan.millisecond)]
         reply.newer = [Self.record(.cancelled)]
         var differences = Differences()
         (differences.bucketCount, differences.wanted) = (2, [Self.key])
@@ -71,7 +71,7 @@ import Testing
         let event = Event(
             kind: .evicted, key: Self.key, version: 7, time: 7, origin: [0x6F],
             author: ClientIdentity(address: "a"),
-            silence: 5, text: [0x74])
+            age: 5, text: [0x74])
         let table: [(ExchangeReply, [UInt8])] = [
             (.changes(ChangesReply()), Bytes.hex("02 0a00")),
             (

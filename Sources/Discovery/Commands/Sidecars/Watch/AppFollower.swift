@@ -11,7 +11,7 @@ struct AppFollower {
         /// Whether a node has said since that the app has no instances left.
         var isGone = false
         /// Whether it is gone because the token may not read it.
-        var isHidden = false
+        var isDenied = false
     }
 
     let env: String
@@ -80,7 +80,7 @@ struct AppFollower {
                 return
             }
             guard code == -403 || code == -404 else { continue }
-            (apps[index].isGone, apps[index].isHidden) = (true, code == -403)
+            (apps[index].isGone, apps[index].isDenied) = (true, code == -403)
         }
     }
 
@@ -109,7 +109,7 @@ struct AppFollower {
             guard let news = lists[apps[index].name],
                 cursor.heard(news.latest, of: apps[index].name)
             else { continue }
-            (isNews, apps[index].isHidden) = (true, false)
+            (isNews, apps[index].isDenied) = (true, false)
             apps[index].isGone = news.instances.isEmpty
             if !apps[index].isGone { apps[index].data = news }
         }

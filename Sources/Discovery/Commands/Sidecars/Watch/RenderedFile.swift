@@ -98,10 +98,10 @@ struct RenderedFile {
             tell("\(path): not written yet; waiting for instances of \(names)")
             return false
         }
-        for app in apps where app.isHidden {
+        for app in apps where app.isDenied {
             tell("\(path): \(app.name) may not be read any more; the file keeps the last instances")
         }
-        for app in apps where app.isGone && !app.isHidden {
+        for app in apps where app.isGone && !app.isDenied {
             tell("\(path): \(app.name) has no instances any more; the file keeps the last ones")
         }
         for app in apps {

@@ -6,7 +6,7 @@ extension ACLFile {
         guard let present = principals.named(wanted.name) else {
             // A mistyped name would otherwise get a token that reads every app. `--expires` alone
             // is enough only where everybody reads every app.
-            guard new.hasRights || (wanted.expires != nil && !principals.hidesApps) else {
+            guard new.hasRights || (wanted.expires != nil && !principals.deniesApps) else {
                 throw refusal(
                     "there is no table [\(wanted.name)]: check the name, or give a new one its "
                         + "rights with --write, --read or --operator")

@@ -46,7 +46,7 @@ package struct ACLFile {
         for principal in principals.all {
             let former = before.named(principal.name)
             guard principal.tokens.count > former?.tokens.count ?? 0 else { continue }
-            if former == nil, principal.read == nil, before.hidesApps {
+            if former == nil, principal.read == nil, before.deniesApps {
                 warnings.append("[\(principal.name)] is a new table, and may read every app")
             }
             if let day = principal.expires, !principal.isInForce(at: now) {

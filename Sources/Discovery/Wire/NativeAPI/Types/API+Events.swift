@@ -17,7 +17,7 @@ extension API {
         package var protocolName = ""
         /// Empty unless the event is about a traffic rule.
         package var rule = ""
-        package var silentMilliseconds: Int64 = 0
+        package var ageMilliseconds: Int64 = 0
 
         package init() {}
 
@@ -35,7 +35,7 @@ extension API {
             member("principal", &principal, .sparse)
             member("protocol", &protocolName, .sparse)
             member("rule", &rule, .sparse)
-            member("silent_milliseconds", &silentMilliseconds, .optional)
+            member("silent_milliseconds", &ageMilliseconds, .optional)
         }
 
         /// Nil for a kind of a later release.
@@ -106,7 +106,7 @@ extension API.Event {
         principal = event.author.principal
         protocolName = event.author.protocolName
         rule = event.ruleName
-        silentMilliseconds = event.silence / TimeSpan.millisecond
+        ageMilliseconds = event.age / TimeSpan.millisecond
     }
 }
 

@@ -10,7 +10,7 @@ extension API {
         package var hasShare = true
         package var isDrained = false
         package var isOverdue = false
-        package var silentMilliseconds: Int64 = 0
+        package var ageMilliseconds: Int64 = 0
         package var warning: Finding?
         package var critical: Finding?
         package var isPermanent = false
@@ -38,7 +38,7 @@ extension API {
             member("has_share", &hasShare, .optional)
             member("drained", &isDrained)
             member("overdue", &isOverdue)
-            member("silent_milliseconds", &silentMilliseconds)
+            member("silent_milliseconds", &ageMilliseconds)
             member("warning", &warning, .sparse)
             member("critical", &critical, .sparse)
             member("permanent", &isPermanent, .sparse)
@@ -85,7 +85,7 @@ extension API.Presence {
             finding.since = WallTime(health.since.rawValue)
             if health.state == .critical { critical = finding } else { warning = finding }
         }
-        (isUnlisted, isSuperseded) = (instance.isHidden, instance.isSuperseded)
+        (isUnlisted, isSuperseded) = (instance.isUnlisted, instance.isSuperseded)
         maintenance = instance.orders.maintenance.map { String(text: $0) }
         override = instance.orders.override.map { String(text: $0) }
         machine = instance.conditions.machine?.obstacle.map { API.Key($0.key).hostname }
@@ -103,7 +103,7 @@ extension API.Presence {
         self.init(row.instance)
         hasShare = row.hasShare
         isOverdue = row.isOverdue
-        silentMilliseconds = row.silence / TimeSpan.millisecond
+        ageMilliseconds = row.age / TimeSpan.millisecond
         isPermanent = row.isPermanent
         checker = row.checker
     }

@@ -6,7 +6,8 @@ package enum CapabilitiesHeader {
     package static let value = names.map(\.name).joined(separator: ", ")
 
     private static let names: [(name: String, capability: Capabilities)] = [
-        ("witness", .witness), ("traffic", .traffic), ("shaping", .shaping), ("compact", .compact),
+        ("witness", .indirectChecks), ("traffic", .traffic), ("shaping", .shaping),
+        ("compact", .compact),
         ("summary", .summary),
     ]
 

@@ -111,7 +111,7 @@ extension PeerJSON.HeldInstance {
         let isEcho = renewed == registered && content.value(for: DrainMark.key) != nil
         return Record(
             key: key, version: dirty, kind: .instance(state),
-            silence: isEcho ? Record.noHeartbeat : now.map(silence) ?? .zero)
+            age: isEcho ? Record.noHeartbeat : now.map(age) ?? .zero)
     }
 
     private var key: InstanceKey? {
@@ -133,11 +133,11 @@ extension PeerJSON.HeldInstance {
             addrs: pieces.map { Array($0) }, metadata: metadata, limits)
     }
 
-    private func silence(at now: WallTime) -> TimeSpan {
-        let silence = now - renewed
-        if silence == .min { return .zero }
+    private func age(at now: WallTime) -> TimeSpan {
+        let age = now - renewed
+        if age == .min { return .zero }
         // Dates are in whole seconds, so a renewal may seem to be a little in the future. One that
         // is further ahead was made before the clock was set back.
-        return silence > -2 * TimeSpan.second ? max(.zero, silence) : silence
+        return age > -2 * TimeSpan.second ? max(.zero, age) : age
     }
 }

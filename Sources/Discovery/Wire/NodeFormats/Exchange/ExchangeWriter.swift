@@ -24,8 +24,8 @@ package enum ExchangeWriter {
 
     /// Rounds up, so that a lease never ends later on the receiving node. The most that fits is 49
     /// days, and any lease is over by then.
-    static func milliseconds(_ silence: TimeSpan) -> UInt32 {
-        let whole = max(0, silence.nanoseconds)
+    static func milliseconds(_ age: TimeSpan) -> UInt32 {
+        let whole = max(0, age.nanoseconds)
         let (count, rest) = whole.quotientAndRemainder(dividingBy: TimeSpan.millisecond.nanoseconds)
         return UInt32(clamping: rest > 0 ? count + 1 : count)
     }

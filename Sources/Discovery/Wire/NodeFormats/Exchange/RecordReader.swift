@@ -15,18 +15,18 @@ enum RecordReader {
     ) throws(Rejection) -> Outcome {
         var message = message
         var (packed, origin) = (0..<0, 0..<0)
-        var (version, silence) = (RecordVersion.zero, TimeSpan.zero)
+        var (version, age) = (RecordVersion.zero, TimeSpan.zero)
         var (kind, last): (Record.Kind?, Record.Last?) = (nil, nil)
         var (isOverLimits, isLasting, isAgeEstimated) = (false, false, false)
-        var (sharedSilence, isDrain): (TimeSpan?, Bool) = (nil, false)
+        var (sharedAge, isDrain): (TimeSpan?, Bool) = (nil, false)
         while let (field, value) = try message.next(Schema.Record.self, bytes) {
             switch field {
             case .key: packed = try value.range()
             case .version: version = try value.version()
-            case .silence: silence = try value.duration()
+            case .age: age = try value.duration()
             case .origin: origin = try value.range()
             case .instance:
-                let state = try state(value.reader(), bytes, limits, sharedSilence: &sharedSilence)
+                let state = try state(value.reader(), bytes, limits, sharedAge: &sharedAge)
                 (kind, isOverLimits) = (state.map { .instance($0) }, state == nil)
             case .isAgeEstimated: isAgeEstimated = try value.varint(UInt64.self) != 0
             case .cancelled: (kind, isLasting) = (.cancelled, try lasts(value.reader(), bytes))
@@ -43,7 +43,7 @@ enum RecordReader {
         }
         var record = Record(
             key: try key(packed, bytes), version: version, kind: kind,
-            origin: try text(origin, bytes), silence: sharedSilence ?? silence)
+            origin: try text(origin, bytes), age: sharedAge ?? age)
         record.isAgeEstimated = isAgeEstimated
         record.isLasting = isLasting && kind == .cancelled
         if kind == .evicted { record.last = last }
@@ -62,7 +62,7 @@ enum RecordReader {
         var message = message
         var kind: Event.Kind?
         var (packed, origin, author, detail) = (0..<0, 0..<0, ClientIdentity(), 0..<0)
-        var (version, time, silence) = (RecordVersion.zero, WallTime.epoch, TimeSpan.zero)
+        var (version, time, age) = (RecordVersion.zero, WallTime.epoch, TimeSpan.zero)
         while let (field, value) = try message.next(Schema.Event.self, bytes) {
             switch field {
             case .kind:
@@ -70,7 +70,7 @@ enum RecordReader {
             case .key: packed = try value.range()
             case .version: version = try value.version()
             case .time: time = try value.wallTime()
-            case .silence: silence = try value.duration()
+            case .age: age = try value.duration()
             case .origin: origin = try value.range()
             case .author: author.address = try string(value.range(), bytes)
             case .principal: author.principal = try string(value.range(), bytes)
@@ -81,20 +81,20 @@ enum RecordReader {
         guard let kind else { return nil }
         return Event(
             kind: kind, key: try key(packed, bytes), version: version, time: time,
-            origin: try text(origin, bytes), author: author, silence: silence,
+            origin: try text(origin, bytes), author: author, age: age,
             text: try text(detail, bytes))
     }
 
-    /// Nil if the content breaks a limit. `sharedSilence`: set if checks have their own heartbeats.
+    /// Nil if the content breaks a limit. `sharedAge`: set if checks have their own heartbeats.
     private static func state(
         _ message: ProtobufReader, _ bytes: Span<UInt8>, _ limits: WireLimits,
-        sharedSilence: inout TimeSpan?
+        sharedAge: inout TimeSpan?
     ) throws(Rejection) -> Record.State? {
         var message = message
         var (number, packed, source) = (0 as UInt8, 0..<0, 0..<0)
         var (health, headers): (Health?, [CheckHeader]) = (nil, [])
         var (registered, upSince, healthAge) = (WallTime.epoch, WallTime.epoch, TimeSpan.zero)
-        var (silence, amendment): (SilenceReport?, Amendment?) = (nil, nil)
+        var (age, amendment): (TimeoutReport?, Amendment?) = (nil, nil)
         var (orders, ages, port): (OrderVersions?, [TimeSpan], OpenPort?) = (nil, [], nil)
         var servingSince: WallTime?
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
@@ -107,11 +107,11 @@ enum RecordReader {
             case .source: source = try value.range()
             case .health: health = try Self.health(value.reader(), bytes)
             case .healthAge: healthAge = try value.duration()
-            case .silence: silence = try Self.silence(value.reader(), bytes)
+            case .age: age = try Self.timeoutReport(value.reader(), bytes)
             case .openPort: port = try openPort(value.reader(), bytes)
             case .amendment: amendment = try Self.amendment(value.reader(), bytes)
             case .orders: orders = try orderVersions(value.reader(), bytes)
-            case .heartbeats: (sharedSilence, ages) = try heartbeats(value.reader(), bytes)
+            case .heartbeats: (sharedAge, ages) = try heartbeats(value.reader(), bytes)
             case .checkHeaders:
                 headers.append(try header(value.reader(), bytes))
                 if headers.byteCount > CheckHeader.bytesMax { return nil }
@@ -124,7 +124,7 @@ enum RecordReader {
             content: content, status: status, registered: registered, upSince: upSince)
         if sourceSizes.contains(source.count) { state.source = bytes.copy(source) }
         (state.health, state.checkHeaders, state.servingSince) = (health, headers, servingSince)
-        (state.healthAge, state.silenceReport, state.openPort) = (healthAge, silence, port)
+        (state.healthAge, state.timeoutReport, state.openPort) = (healthAge, age, port)
         (state.amendment, state.orderVersions, state.heartbeatAges) = (amendment, orders, ages)
         return state
     }
@@ -198,19 +198,19 @@ enum RecordReader {
     ) throws(Rejection) -> Record.Last? {
         var (message, last, unused) = (message, Record.Last?.none, TimeSpan?.none)
         while let (_, value) = try message.next(Schema.Evicted.self, bytes) {
-            last = try state(value.reader(), bytes, limits, sharedSilence: &unused).map {
+            last = try state(value.reader(), bytes, limits, sharedAge: &unused).map {
                 .instance($0)
             }
         }
         return last
     }
 
-    private static func silence(
+    private static func timeoutReport(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> SilenceReport? {
+    ) throws(Rejection) -> TimeoutReport? {
         var (message, health, check, age) = (message, Health?.none, 0, TimeSpan.zero)
         var isOfMass = false
-        while let (field, value) = try message.next(Schema.Silence.self, bytes) {
+        while let (field, value) = try message.next(Schema.Timeout.self, bytes) {
             switch field {
             case .health: health = try Self.health(value.reader(), bytes)
             case .check: check = try value.varint(Int.self)
@@ -218,7 +218,7 @@ enum RecordReader {
             case .isOfMassTimeout: isOfMass = try value.flag()
             }
         }
-        var report = health.map { SilenceReport(health: $0, check: check, age: age) }
+        var report = health.map { TimeoutReport(health: $0, check: check, age: age) }
         report?.isOfMassTimeout = isOfMass
         return report
     }

@@ -6,14 +6,14 @@ enum RecordWriter {
         typealias Field = Schema.Record
         out.append(Field.key, bytes: record.key.instance.packed)
         out.append(Field.version, fixed64: record.version)
-        out.append(Field.silence, duration: record.leastSilence)
+        out.append(Field.age, duration: record.leastAge)
         out.append(Field.origin, text: record.origin)
         if record.isAgeEstimated { out.append(Field.isAgeEstimated, varint: 1) }
         switch record.kind {
         case .instance(let state):
             out.append(Field.instance) { out in
                 append(state, to: &out)
-                append(state.heartbeatAges, all: record.silence, to: &out)
+                append(state.heartbeatAges, all: record.age, to: &out)
             }
         case .cancelled:
             out.append(Field.cancelled) {
@@ -38,7 +38,7 @@ enum RecordWriter {
         out.append(Field.key, bytes: event.key.instance.packed)
         out.append(Field.version, fixed64: event.version)
         out.append(Field.time, fixed64: event.time)
-        out.append(Field.silence, duration: event.silence)
+        out.append(Field.age, duration: event.age)
         out.append(Field.origin, text: event.origin)
         out.append(Field.author, text: Array(event.author.address.utf8))
         out.append(Field.text, text: event.text)
@@ -62,13 +62,13 @@ enum RecordWriter {
             }
         }
         out.append(Field.healthAge, duration: state.healthAge)
-        if let silence = state.silenceReport {
-            out.append(Field.silence) { out in
-                out.append(Schema.Silence.health) { append(silence.health, to: &$0) }
-                out.append(Schema.Silence.check, varint: UInt64(silence.check))
-                out.append(Schema.Silence.age, duration: silence.age)
-                if silence.isOfMassTimeout {
-                    out.append(Schema.Silence.isOfMassTimeout, flag: true)
+        if let age = state.timeoutReport {
+            out.append(Field.age) { out in
+                out.append(Schema.Timeout.health) { append(age.health, to: &$0) }
+                out.append(Schema.Timeout.check, varint: UInt64(age.check))
+                out.append(Schema.Timeout.age, duration: age.age)
+                if age.isOfMassTimeout {
+                    out.append(Schema.Timeout.isOfMassTimeout, flag: true)
                 }
             }
         }

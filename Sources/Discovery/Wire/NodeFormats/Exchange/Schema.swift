@@ -9,10 +9,10 @@ enum Schema {
         case compare = 2
         case entries = 3
         case events = 4
-        case inquiries = 5
+        case checkRequests = 5
         case history = 6
         case consumers = 7
-        case conclusions = 8
+        case zoneResults = 8
     }
 
     enum Response: UInt8, ProtobufField {
@@ -22,11 +22,11 @@ enum Schema {
         case differences = 4
         case later = 5
         case events = 6
-        case testimonies = 7
+        case checkResponses = 7
         case history = 8
         case consumers = 9
         case groups = 10
-        case conclusions = 11
+        case zoneResults = 11
     }
 
     enum Changes: UInt8, ProtobufField {
@@ -40,7 +40,7 @@ enum Schema {
     enum Renewal: UInt8, ProtobufField {
         case key = 1
         case version = 2
-        case silence = 3
+        case age = 3
     }
 
     enum Compare: UInt8, ProtobufField {
@@ -99,7 +99,7 @@ enum Schema {
 
     enum Heard: UInt8, ProtobufField {
         case renewal = 1
-        case silence = 2
+        case age = 2
     }
 
     /// The content of `Response.same`, `Response.groups` and `Compare.groups` too.
@@ -124,7 +124,7 @@ enum Schema {
         case items = 1
     }
 
-    enum Inquiry: UInt8, ProtobufField {
+    enum IndirectCheckRequest: UInt8, ProtobufField {
         case key = 1
         case signature = 2
         case ageMax = 3
@@ -132,40 +132,40 @@ enum Schema {
         case hasNews = 5
     }
 
-    enum Testimony: UInt8, ProtobufField {
-        case inquiry = 1
-        case findings = 2
+    enum IndirectCheckResponse: UInt8, ProtobufField {
+        case request = 1
+        case statuses = 2
         case isRecent = 3
         case reason = 4
         case outFor = 5
         case isOfMassTimeout = 6
     }
 
-    enum ConclusionQuery: UInt8, ProtobufField {
+    enum ZoneResultQuery: UInt8, ProtobufField {
         case sender = 1
         case after = 2
         case bytesMax = 3
     }
 
-    enum ConclusionPage: UInt8, ProtobufField {
-        case conclusions = 1
+    enum ZoneResultPage: UInt8, ProtobufField {
+        case zoneResults = 1
         case end = 2
         case hasMore = 3
         case panel = 4
     }
 
-    enum Conclusion: UInt8, ProtobufField {
+    enum ZoneResult: UInt8, ProtobufField {
         case key = 1
         case signature = 2
         case isDown = 3
-        case testimony = 4
+        case response = 4
     }
 
     /// A record has one of the fields from `instance` on, which is its kind.
     enum Record: UInt8, ProtobufField {
         case key = 1
         case version = 2
-        case silence = 3
+        case age = 3
         case origin = 4
         case instance = 5
         case cancelled = 6
@@ -192,7 +192,7 @@ enum Schema {
         case health = 6
         case checkHeaders = 7
         case healthAge = 8
-        case silence = 9
+        case age = 9
         case amendment = 10
         case orders = 11
         case heartbeats = 12
@@ -228,7 +228,7 @@ enum Schema {
         case keys = 3
     }
 
-    enum Silence: UInt8, ProtobufField {
+    enum Timeout: UInt8, ProtobufField {
         case health = 1
         case check = 2
         case age = 3
@@ -269,7 +269,7 @@ enum Schema {
         case key = 2
         case version = 3
         case time = 4
-        case silence = 5
+        case age = 5
         case origin = 6
         case author = 7
         case text = 8

@@ -107,7 +107,7 @@ struct Version1Reader {
         )
         var event = Event(
             kind: kind, key: key, version: RecordVersion(version), time: WallTime(time))
-        event.silence = try place.duration(bytes)
+        event.age = try place.duration(bytes)
         event.origin = try text(bytes)
         event.author.address = String(decoding: try text(bytes), as: UTF8.self)
         event.text = try text(bytes)
@@ -145,7 +145,7 @@ struct Version1Reader {
         changes.renewals.append(
             Changes.Renewal(
                 key: ByteRange(start: start, count: key.count), version: version,
-                silence: try milliseconds(bytes)))
+                age: try milliseconds(bytes)))
     }
 
     private mutating func milliseconds(_ bytes: Span<UInt8>) throws(Rejection) -> TimeSpan {
@@ -176,7 +176,7 @@ struct Version1Reader {
         for _ in 0..<count {
             let renewal = try place.number(UInt32.self, bytes)
             reply.heard.append(
-                ChangesReply.Heard(renewal: renewal, silence: try milliseconds(bytes)))
+                ChangesReply.Heard(renewal: renewal, age: try milliseconds(bytes)))
         }
         reply.newer = try records(bytes)
         reply.refused = try instanceKeys(bytes)
@@ -208,10 +208,10 @@ struct Version1Reader {
     private mutating func record(_ bytes: Span<UInt8>) throws(Rejection) -> Record? {
         let key = try instanceKey(bytes)
         let version = RecordVersion(try place.number(Int64.self, bytes))
-        let silence = try place.duration(bytes)
+        let age = try place.duration(bytes)
         let origin = try text(bytes)
         var record = Record(
-            key: key, version: version, kind: .cancelled, origin: origin, silence: silence)
+            key: key, version: version, kind: .cancelled, origin: origin, age: age)
         let kind = try place.number(UInt8.self, bytes)
         guard (kind == RecordKind.drained) == key.isDrain else {
             throw Rejection("a record of kind \(kind) has a key of another kind")

@@ -44,7 +44,7 @@ enum Version1Writer {
             out.append(contentsOf: query.app.packed)
             append(text: query.hostname, &out)
         // Version 1 has no such queries. The response to a ping tells the sender so.
-        case .inquiries, .conclusions, .history, .consumers:
+        case .checkRequests, .zoneResults, .history, .consumers:
             append(.changes(Changes(isSameZone: true)), to: &out)
         }
     }
@@ -66,7 +66,7 @@ enum Version1Writer {
             out.append(count: differences.bucketCount)
             append(differences.wanted, &out)
             append(differences.records, &out)
-        case .later, .groups, .testimonies, .conclusions, .history, .consumers:
+        case .later, .groups, .checkResponses, .zoneResults, .history, .consumers:
             begin(.laterReply, &out)
         case .events(let events):
             let events = events.filter(\.kind.isInVersion1)
@@ -89,7 +89,7 @@ enum Version1Writer {
         for renewal in changes.renewals {
             out.append(contentsOf: changes.bytes[renewal.key.range])
             out.append(bigEndian: renewal.version)
-            out.append(bigEndian: ExchangeWriter.milliseconds(renewal.silence))
+            out.append(bigEndian: ExchangeWriter.milliseconds(renewal.age))
         }
         append(changes.records, &out)
     }
@@ -102,7 +102,7 @@ enum Version1Writer {
         out.append(count: reply.heard.count)
         for heard in reply.heard {
             out.append(bigEndian: heard.renewal)
-            out.append(bigEndian: ExchangeWriter.milliseconds(heard.silence))
+            out.append(bigEndian: ExchangeWriter.milliseconds(heard.age))
         }
         append(reply.newer, &out)
         append(reply.refused, &out)
@@ -139,7 +139,7 @@ enum Version1Writer {
     static func append(_ record: Record, _ out: inout [UInt8]) {
         append(record.key, &out)
         out.append(bigEndian: record.version)
-        out.append(bigEndian: max(.zero, record.leastSilence))
+        out.append(bigEndian: max(.zero, record.leastAge))
         append(text: record.origin, &out)
         switch record.kind {
         case .cancelled: out.append(RecordKind.cancelled)
@@ -163,7 +163,7 @@ enum Version1Writer {
     static func append(_ event: Event, _ out: inout [UInt8]) {
         out.append(event.kind.rawValue)
         append(event.key, &out)
-        for number in [event.version.rawValue, event.time.nanoseconds, event.silence.nanoseconds] {
+        for number in [event.version.rawValue, event.time.nanoseconds, event.age.nanoseconds] {
             out.append(bigEndian: number)
         }
         for text in [event.origin, Array(event.author.address.utf8), event.text] {

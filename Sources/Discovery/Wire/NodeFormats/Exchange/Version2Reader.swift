@@ -25,8 +25,9 @@ struct Version2Reader {
                 case .events: .events(try eventQuery(value.reader(), bytes))
                 case .history: .history(try HistoryCoding.positions(value.reader(), bytes))
                 case .consumers: .consumers(try ConsumerCoding.filter(value.reader(), bytes))
-                case .conclusions: .conclusions(try ConclusionCoding.query(value.reader(), bytes))
-                case .inquiries: .inquiries(try InquiryCoding.inquiries(value.reader(), bytes))
+                case .zoneResults: .zoneResults(try ZoneResultCoding.query(value.reader(), bytes))
+                case .checkRequests:
+                    .checkRequests(try IndirectCheckCoding.checkRequests(value.reader(), bytes))
                 }
         }
         return exchange
@@ -50,10 +51,11 @@ struct Version2Reader {
                 reply = .groups(groups, isComplete: isComplete)
             case .differences: reply = .entries(try differences(value.reader(), bytes))
             case .later: reply = .later
-            case .testimonies:
-                reply = .testimonies(try InquiryCoding.testimonies(value.reader(), bytes))
-            case .conclusions:
-                reply = .conclusions(try ConclusionCoding.page(value.reader(), bytes))
+            case .checkResponses:
+                reply = .checkResponses(
+                    try IndirectCheckCoding.checkResponses(value.reader(), bytes))
+            case .zoneResults:
+                reply = .zoneResults(try ZoneResultCoding.page(value.reader(), bytes))
             case .history: reply = .history(try HistoryCoding.page(value.reader(), bytes))
             case .consumers: reply = .consumers(try ConsumerCoding.page(value.reader(), bytes))
             case .events: reply = .events(try events(value.reader(), bytes))
@@ -86,18 +88,18 @@ struct Version2Reader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>, into changes: inout Changes
     ) throws(Rejection) {
         var (message, key) = (message, 0..<0)
-        var (version, silence) = (RecordVersion.zero, TimeSpan.zero)
+        var (version, age) = (RecordVersion.zero, TimeSpan.zero)
         while let (field, value) = try message.next(Schema.Renewal.self, bytes) {
             switch field {
             case .key: key = try value.range()
             case .version: version = try value.version()
-            case .silence: silence = try milliseconds(value)
+            case .age: age = try milliseconds(value)
             }
         }
         try RecordReader.checkKey(key, fields: 4, bytes)
         let place = ByteRange(start: changes.bytes.count, count: key.count)
         changes.bytes.append(addingCapacity: key.count) { out in out.write(bytes.extracting(key)) }
-        changes.renewals.append(Changes.Renewal(key: place, version: version, silence: silence))
+        changes.renewals.append(Changes.Renewal(key: place, version: version, age: age))
     }
 
     private func readDigests(
@@ -105,10 +107,10 @@ struct Version2Reader {
     ) throws(Rejection) {
         var list = list
         var renewal = Changes.Renewal(
-            key: ByteRange(start: 0, count: 0), version: .zero, silence: .zero)
+            key: ByteRange(start: 0, count: 0), version: .zero, age: .zero)
         while !list.isAtEnd {
             renewal.digest = try list.fixed64(bytes)
-            renewal.silence = UInt32(clamping: try list.varint(bytes)) * TimeSpan.millisecond
+            renewal.age = UInt32(clamping: try list.varint(bytes)) * TimeSpan.millisecond
             changes.renewals.append(renewal)
         }
     }
@@ -220,11 +222,11 @@ struct Version2Reader {
     private func heard(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> ChangesReply.Heard {
-        var (message, heard) = (message, ChangesReply.Heard(renewal: .zero, silence: .zero))
+        var (message, heard) = (message, ChangesReply.Heard(renewal: .zero, age: .zero))
         while let (field, value) = try message.next(Schema.Heard.self, bytes) {
             switch field {
             case .renewal: heard.renewal = try value.varint(UInt32.self)
-            case .silence: heard.silence = try milliseconds(value)
+            case .age: heard.age = try milliseconds(value)
             }
         }
         return heard

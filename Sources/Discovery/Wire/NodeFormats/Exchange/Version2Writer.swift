@@ -15,10 +15,10 @@ enum Version2Writer {
                 if let groups { out.append(Schema.Compare.groups) { append(groups, to: &$0) } }
             }
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
-        case .inquiries(let inquiries):
-            out.append(Field.inquiries) { InquiryCoding.append(inquiries, to: &$0) }
-        case .conclusions(let query):
-            out.append(Field.conclusions) { ConclusionCoding.append(query, to: &$0) }
+        case .checkRequests(let checkRequests):
+            out.append(Field.checkRequests) { IndirectCheckCoding.append(checkRequests, to: &$0) }
+        case .zoneResults(let query):
+            out.append(Field.zoneResults) { ZoneResultCoding.append(query, to: &$0) }
         case .history(let positions):
             out.append(Field.history) { HistoryCoding.append(positions, to: &$0) }
         case .consumers(let filter):
@@ -55,10 +55,10 @@ enum Version2Writer {
                 append(Schema.Differences.records, differences.records, to: &out)
             }
         case .later: out.append(Field.later) { _ in }
-        case .testimonies(let testimonies):
-            out.append(Field.testimonies) { InquiryCoding.append(testimonies, to: &$0) }
-        case .conclusions(let page):
-            out.append(Field.conclusions) { ConclusionCoding.append(page, to: &$0) }
+        case .checkResponses(let checkResponses):
+            out.append(Field.checkResponses) { IndirectCheckCoding.append(checkResponses, to: &$0) }
+        case .zoneResults(let page):
+            out.append(Field.zoneResults) { ZoneResultCoding.append(page, to: &$0) }
         case .history(let page): out.append(Field.history) { HistoryCoding.append(page, to: &$0) }
         case .consumers(let page):
             out.append(Field.consumers) { ConsumerCoding.append(page, to: &$0) }
@@ -90,7 +90,7 @@ enum Version2Writer {
                 out.append(Schema.Changes.digestRenewals) { out in
                     while let digest = rest.first?.digest {
                         out.append(fixed64: digest)
-                        out.append(varint: milliseconds(rest.removeFirst().silence))
+                        out.append(varint: milliseconds(rest.removeFirst().age))
                     }
                 }
                 continue
@@ -99,7 +99,7 @@ enum Version2Writer {
             out.append(Schema.Changes.renewals) { out in
                 out.append(Schema.Renewal.key, bytes: changes.bytes[renewal.key.range])
                 out.append(Schema.Renewal.version, fixed64: renewal.version)
-                out.append(Schema.Renewal.silence, varint: milliseconds(renewal.silence))
+                out.append(Schema.Renewal.age, varint: milliseconds(renewal.age))
             }
         }
         append(Schema.Changes.records, changes.records, to: &out)
@@ -146,7 +146,7 @@ enum Version2Writer {
         for heard in reply.heard {
             out.append(Field.heard) { out in
                 out.append(Schema.Heard.renewal, varint: UInt64(heard.renewal))
-                out.append(Schema.Heard.silence, varint: milliseconds(heard.silence))
+                out.append(Schema.Heard.age, varint: milliseconds(heard.age))
             }
         }
         append(Field.newer, reply.newer, to: &out)
@@ -179,7 +179,7 @@ enum Version2Writer {
         if kind != .instance { out.append(Schema.Entry.kind, varint: kind.rawValue) }
     }
 
-    private static func milliseconds(_ silence: TimeSpan) -> UInt64 {
-        UInt64(ExchangeWriter.milliseconds(silence))
+    private static func milliseconds(_ age: TimeSpan) -> UInt64 {
+        UInt64(ExchangeWriter.milliseconds(age))
     }
 }

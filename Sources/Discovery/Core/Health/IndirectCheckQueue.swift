@@ -1,5 +1,5 @@
 /// The inquiries that wait for one peer, by the index in `CheckTable`, and those under way.
-struct InquiryQueue {
+struct IndirectCheckQueue {
     struct Flight {
         struct Item {
             let index: Int

@@ -5,23 +5,23 @@ import Testing
 @testable import DiscoveryWire
 
 /// Version 2 carries verdicts and their events. Release 1.0 would refuse a whole message for one.
-@Suite struct VerdictCodingTests {
+@Suite struct CrashReportCodingTests {
     private let cancel: Record
-    private let verdict: Record
+    private let crashReport: Record
 
     init() throws {
         let key = try #require(InstanceKey(env: [101], appid: [97], zone: [122], hostname: [104]))
         cancel = Record(key: key, version: 5, kind: .cancelled)
-        verdict = Record(
+        crashReport = Record(
             key: key.health, version: 7,
             kind: .critical(reason: Reason(text: Array("port 1 refuses".utf8))),
-            origin: Array("n:1".utf8), silence: 9)
+            origin: Array("n:1".utf8), age: 9)
     }
 
     @Test(arguments: ExchangeVersion.allCases)
     func `only version 2 has a verdict`(version: ExchangeVersion) throws {
         var (changes, bytes) = (Changes(isSameZone: true), [UInt8]())
-        changes.records = [verdict, cancel]
+        changes.records = [crashReport, cancel]
         ExchangeWriter.append(.changes(changes), in: version, to: &bytes)
         if version == .v1 { changes.records = [cancel] }
         #expect(try ExchangeReader.exchange(bytes.span) == .changes(changes))
@@ -79,7 +79,7 @@ import Testing
     }
 
     @Test func `a file with a verdict is refused`() {
-        let bytes = StoredRecord.bytes(of: verdict, in: .v2)
+        let bytes = StoredRecord.bytes(of: crashReport, in: .v2)
         #expect(throws: Rejection.self) { try StoredRecord.record(bytes, in: .v2, WireLimits()) }
     }
 }

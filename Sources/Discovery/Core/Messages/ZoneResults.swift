@@ -1,5 +1,5 @@
 /// A place in the log of what one node has concluded about the instances of its zone.
-package struct ConclusionPosition: Equatable, Sendable {
+package struct ZoneResultPosition: Equatable, Sendable {
     /// Names the log. It changes when the node starts, and when it compacts the log.
     package var epoch: UInt64 = 0
     package var count = 0
@@ -7,10 +7,10 @@ package struct ConclusionPosition: Equatable, Sendable {
     package init() {}
 }
 
-package struct ConclusionQuery: Equatable, Sendable {
+package struct ZoneResultQuery: Equatable, Sendable {
     package var sender: NodeID
     /// Nil makes this a notice: the sender's own log has grown since the receiver read it.
-    package var after: ConclusionPosition?
+    package var after: ZoneResultPosition?
     /// A page that has reached this size takes no further conclusion.
     package var bytesMax = 0
 
@@ -18,24 +18,24 @@ package struct ConclusionQuery: Equatable, Sendable {
 }
 
 /// The result of the indirect checks of one instance.
-package struct Conclusion: Equatable, Sendable {
+package struct ZoneResult: Equatable, Sendable {
     package var key: InstanceKey
-    /// As in `Inquiry`.
+    /// As in `IndirectCheckRequest`.
     package var signature: UInt64 = 0
     /// Whether the instance times out, or refuses connections while its heartbeats are overdue.
     package var isDown = false
     /// What the nodes find together; nil if the reader has to ask them.
-    package var testimony: Testimony?
+    package var response: IndirectCheckResponse?
 
     package init(key: InstanceKey) { self.key = key }
 
-    var sizeEstimate: Int { key.packed.count + 32 + (testimony?.reason.text.count ?? 0) }
+    var sizeEstimate: Int { key.packed.count + 32 + (response?.reason.text.count ?? 0) }
 }
 
 /// If the epoch is not the one that was asked for, the page is the beginning of the log.
-package struct ConclusionPage: Equatable, Sendable {
-    package var conclusions: [Conclusion] = []
-    package var end = ConclusionPosition()
+package struct ZoneResultPage: Equatable, Sendable {
+    package var zoneResults: [ZoneResult] = []
+    package var end = ZoneResultPosition()
     package var hasMore = false
     /// The exclusive or of the IDs of the nodes that the responder reaches in its zone.
     package var panel: UInt64 = 0

@@ -5,7 +5,7 @@ import Testing
 @testable import DiscoveryWire
 
 /// What release 1.2 has added to version 2.
-@Suite struct InquiryCodingTests {
+@Suite struct IndirectCheckCodingTests {
     private let key: InstanceKey
 
     init() throws {
@@ -19,40 +19,43 @@ import Testing
     }
 
     @Test func `inquiries have the bytes of the manual`() throws {
-        var inquiry = Inquiry(key: key, signature: 7)
-        (inquiry.ageMax, inquiry.isSuspected, inquiry.hasNews) = (0, true, true)
+        var checkRequest = IndirectCheckRequest(key: key, signature: 7)
+        (checkRequest.ageMax, checkRequest.isSuspected, checkRequest.hasNews) = (0, true, true)
         let fields: [UInt8] = [0x11, 7, 0, 0, 0, 0, 0, 0, 0, 0x18, 0, 0x20, 1, 0x28, 1]
         let start: [UInt8] = [2, 0x2A, 27, 0x0A, 25, 0x0A, 8]
-        #expect(bytes(.inquiries([inquiry])) == start + key.packed + fields)
-        let both = Exchange.inquiries([inquiry, Inquiry(key: key, signature: .max)])
+        #expect(bytes(.checkRequests([checkRequest])) == start + key.packed + fields)
+        let both = Exchange.checkRequests([
+            checkRequest, IndirectCheckRequest(key: key, signature: .max),
+        ])
         let written = bytes(both)
         #expect(try ExchangeReader.exchange(written.span) == both)
     }
 
     @Test func `version 1 is sent a ping instead`() throws {
-        let written = bytes(.inquiries([Inquiry(key: key, signature: 7)]), in: .v1)
+        let written = bytes(.checkRequests([IndirectCheckRequest(key: key, signature: 7)]), in: .v1)
         #expect(try ExchangeReader.exchange(written.span) == .changes(Changes(isSameZone: true)))
     }
 
     @Test func `testimonies have the bytes of the manual, and an unknown finding says nothing`()
         throws
     {
-        var testimony = Testimony(findings: [.silent, .passing], reason: Reason(text: [120]))
-        testimony.inquiry = 3
+        var response = IndirectCheckResponse(
+            statuses: [.timedOut, .passing], reason: Reason(text: [120]))
+        response.request = 3
         var written: [UInt8] = []
-        ExchangeWriter.append(.testimonies([testimony]), in: .v2, to: &written)
+        ExchangeWriter.append(.checkResponses([response]), in: .v2, to: &written)
         #expect(written == [2, 0x3A, 13, 0x0A, 11, 0x08, 3, 0x12, 2, 1, 4, 0x18, 1, 0x22, 1, 120])
         written[10] = 99
-        testimony.findings[1] = .unable
-        #expect(try ExchangeReader.reply(written.span) == .testimonies([testimony]))
+        response.statuses[1] = .unable
+        #expect(try ExchangeReader.reply(written.span) == .checkResponses([response]))
     }
 
     @Test func `a testimony says that its time-out came during a mass time-out`() throws {
-        var testimony = Testimony(findings: [.silent])
-        testimony.isOfMassTimeout = true
+        var response = IndirectCheckResponse(statuses: [.timedOut])
+        response.isOfMassTimeout = true
         var written: [UInt8] = []
-        ExchangeWriter.append(.testimonies([testimony]), in: .v2, to: &written)
-        #expect(try ExchangeReader.reply(written.span) == .testimonies([testimony]))
+        ExchangeWriter.append(.checkResponses([response]), in: .v2, to: &written)
+        #expect(try ExchangeReader.reply(written.span) == .checkResponses([response]))
     }
 
     @Test func `a record has its open port, and says that it is of a mass time-out`() throws {
@@ -60,8 +63,8 @@ import Testing
         var state = Record.State(
             content: try #require(content), status: .up, registered: 1, upSince: 2)
         let health = Health(.critical, reason: Reason(text: [114]), observer: [110], since: 8)
-        state.silenceReport = SilenceReport(health: health, check: 0, age: 5)
-        state.silenceReport?.isOfMassTimeout = true
+        state.timeoutReport = TimeoutReport(health: health, check: 0, age: 5)
+        state.timeoutReport?.isOfMassTimeout = true
         state.openPort = OpenPort(address: 1, source: Array(1...19))
         let record = Record(key: key, version: 3, kind: .instance(state))
         let stored = StoredRecord.bytes(of: record, in: .v2)
@@ -81,7 +84,7 @@ import Testing
             content: try #require(content), status: .up, registered: 1, upSince: 2)
         let health = Health(.critical, reason: Reason(text: [114]), observer: [110], since: 8)
         (state.health, state.healthAge) = (health, 4)
-        state.silenceReport = SilenceReport(health: health, check: 1, age: 5)
+        state.timeoutReport = TimeoutReport(health: health, check: 1, age: 5)
         state.amendment = Amendment(registerVersion: 6, hasStatus: true, keys: [[119], [120]])
         var eviction = Record(key: key, version: 3, kind: .evicted)
         eviction.last = .instance(state)
@@ -101,18 +104,18 @@ import Testing
         for version: RecordVersion in [0, 5] {
             state.orderVersions = OrderVersions(all: version)
             state.orderVersions?.isClientWaiting = version > 0
-            let record = Record(key: key, version: 3, kind: .instance(state), silence: 9)
+            let record = Record(key: key, version: 3, kind: .instance(state), age: 9)
             let stored = StoredRecord.bytes(of: record, in: .v2)
             #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)
         }
         // Earlier releases know one heartbeat, and are told the latest.
-        let record = Record(key: key, version: 3, kind: .instance(state), silence: 9)
+        let record = Record(key: key, version: 3, kind: .instance(state), age: 9)
         let earlier = StoredRecord.bytes(of: record, in: .v1)
-        #expect(try StoredRecord.record(earlier, in: .v1, WireLimits()).silence == 0)
+        #expect(try StoredRecord.record(earlier, in: .v1, WireLimits()).age == 0)
     }
 
     @Test(
-        arguments: [(nil, []), ("later", []), ("later, witness", .witness)]
+        arguments: [(nil, []), ("later", []), ("later, witness", .indirectChecks)]
             as [(String?, Capabilities)])
     func `unknown capabilities are skipped`(listed: String?, capabilities: Capabilities) {
         #expect(CapabilitiesHeader.read(listed) == capabilities)

@@ -3,11 +3,11 @@ import Testing
 @testable import DiscoveryCore
 
 /// Which node makes a check, and how the others learn of its results.
-@Suite struct CheckOwnerTests {
+@Suite struct CheckingNodeTests {
     private let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]])
     private let hosts = (0..<30).map { "h\($0)" }
 
-    private func owners() -> [String: Set<String>] {
+    private func checkingNodes() -> [String: Set<String>] {
         Dictionary(grouping: rig.runs, by: \.host).mapValues { Set($0.map(\.node)) }
     }
 
@@ -16,8 +16,8 @@ import Testing
         rig.register("far", "/ interval=2s", zone: "nodeless")
         let before = rig.cluster.traffic.count
         rig.run(seconds: 25)
-        #expect(owners().count == 31 && owners().values.allSatisfy { $0.count == 1 })
-        #expect(Set(hosts.flatMap { owners()[$0] ?? [] }) == ["d1", "d2", "d3"])
+        #expect(checkingNodes().count == 31 && checkingNodes().values.allSatisfy { $0.count == 1 })
+        #expect(Set(hosts.flatMap { checkingNodes()[$0] ?? [] }) == ["d1", "d2", "d3"])
         for sent in rig.cluster.traffic[before...] {
             if case .changes(let changes) = sent.exchange { #expect(changes.records.isEmpty) }
         }
@@ -49,18 +49,18 @@ import Testing
             rig.run(seconds: 0.9)
         }
         for node in ["d1", "d2", "e1"] { #expect(Set(rig[node].listed) == Set(hosts.suffix(15))) }
-        #expect(owners().values.count { $0 != ["d3"] } == 30)
+        #expect(checkingNodes().values.count { $0 != ["d3"] } == 30)
         rig.run(seconds: 40)
         rig.runs = []
         rig.run(seconds: 11)
-        #expect(Set(owners().values) == [["d1"], ["d2"], ["d3"]])
+        #expect(Set(checkingNodes().values) == [["d1"], ["d2"], ["d3"]])
     }
 
     /// A stopped process closes no connection, like a machine that loses its power.
     @Test func `within 10 s another node checks what a dead one did, and nothing else moves`() {
         for host in hosts { rig.register(host, "/ interval=1h") }
         rig.run(seconds: 7)
-        let orphans = owners().filter { $0.value == ["d2"] }.keys
+        let orphans = checkingNodes().filter { $0.value == ["d2"] }.keys
         rig.cluster.kill("d2")
         rig.cluster.record("d2").answer = { _ in nil }
         rig.runs = []
@@ -105,10 +105,10 @@ import Testing
 
     @Test func `nobody takes over for a zone that is cut off`() {
         rig.register("a", "/ interval=1s", zone: "sh002")
-        rig.answer = { node, _ in node == "e1" ? .status(200) : .silent("does not answer") }
+        rig.answer = { node, _ in node == "e1" ? .status(200) : .timedOut("does not answer") }
         for node in ["d1", "d2", "d3"] { rig.cluster.cut(node, "e1") }
         rig.run(seconds: 30)
-        #expect(owners() == ["a": ["e1"]])
+        #expect(checkingNodes() == ["a": ["e1"]])
         #expect(rig.states("a", zone: "sh002").allSatisfy { $0 == .passing })
     }
 

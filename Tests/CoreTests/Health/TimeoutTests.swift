@@ -3,11 +3,11 @@ import Testing
 @testable import DiscoveryCore
 
 /// What nodes make of silence, in a whole network and in a broken one.
-@Suite struct SilenceTests {
+@Suite struct TimeoutTests {
     private let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]]) {
         $0.protectionCeiling = 2 * TimeSpan.minute
     }
-    private let silent = CheckRun.Result.silent("does not answer")
+    private let timedOut = CheckRun.Result.timedOut("does not answer")
     private let probe = "/ interval=2s failures=1"
     private let removal = [(Declarations.removeAfterKey, "10s")]
     private let everywhere = [true, true, true, true]
@@ -17,17 +17,17 @@ import Testing
 
     /// Only these nodes get an answer.
     private func reach(from nodes: String...) {
-        rig.answer = { [silent] node, _ in nodes.contains(node) ? .status(200) : silent }
+        rig.answer = { [timedOut] node, _ in nodes.contains(node) ? .status(200) : timedOut }
     }
 
-    private var inquiryCount: Int {
-        rig.cluster.traffic.count { if case .inquiries = $0.exchange { true } else { false } }
+    private var checkRequestCount: Int {
+        rig.cluster.traffic.count { if case .checkRequests = $0.exchange { true } else { false } }
     }
 
     @Test func `a healthy cluster sends no inquiries, and makes each check once`() {
         rig.register("a", probe, "ttl=3s")
         rig.run(seconds: 20) { _ = rig["d2"].renew("a") }
-        #expect(inquiryCount == 0 && Set(rig.runs.map(\.node)).count == 1)
+        #expect(checkRequestCount == 0 && Set(rig.runs.map(\.node)).count == 1)
         #expect((10...11).contains(rig.runs.count))
     }
 
@@ -50,10 +50,10 @@ import Testing
         rig.run(seconds: 2.5)
         #expect(rig.lists("a") == everywhere)
         rig.run(seconds: 20)
-        let before = inquiryCount
+        let before = checkRequestCount
         rig.runs = []
         rig.run(seconds: 20)
-        #expect(inquiryCount == before && Set(rig.runs.map(\.node)).count == 1)
+        #expect(checkRequestCount == before && Set(rig.runs.map(\.node)).count == 1)
     }
 
     @Test(arguments: ["d1", "d2", "d3"])
@@ -61,7 +61,7 @@ import Testing
         rig.register("a", probe)
         reach(from: node)
         rig.run(seconds: 20) { #expect(rig.lists("a") == everywhere) }
-        rig.answer = { [silent] asking, _ in asking == node ? .status(503) : silent }
+        rig.answer = { [timedOut] asking, _ in asking == node ? .status(503) : timedOut }
         rig.run(seconds: 3)
         #expect(rig.lists("a") == nowhere && rig.mark("a")?.contains("503") == true)
     }
@@ -127,7 +127,7 @@ import Testing
         rig.register("a", probe)
         rig.cluster.cut("d1", "e2")
         rig.run(seconds: 15)
-        rig.results["a"] = silent
+        rig.results["a"] = timedOut
         rig.run(seconds: 5)
         #expect(rig.lists("a") == [false, false, false])
         rig.results = [:]
@@ -151,7 +151,7 @@ import Testing
         for host in ["a", "b", "c"] { rig.register(host, probe) }
         rig.cluster.firewalls = ["d1>e1"]
         rig.run(seconds: 10)
-        rig.results = ["a": .status(503), "b": silent]
+        rig.results = ["a": .status(503), "b": timedOut]
         rig.run(seconds: 15)
         #expect(rig["e1"].listed == ["c"])
         rig.results = [:]
@@ -165,13 +165,13 @@ import Testing
         rig.run(seconds: 3)
         rig.cluster.stop("d2")
         let held = exchange(&rig["d2"].checks, with: [])
-        rig.results["m"] = silent
+        rig.results["m"] = timedOut
         rig.run(seconds: 25)
         #expect(rig["d1"].listed == [])
         rig.cluster.resume("d2")
         // Its runs are under way, and have no result yet.
         rig["d2"].checks += held
-        rig.answer = { [silent] node, _ in node == "d2" ? nil : silent }
+        rig.answer = { [timedOut] node, _ in node == "d2" ? nil : timedOut }
         rig.run(seconds: 8) { #expect(rig["d1"].listed == []) }
     }
 
@@ -179,9 +179,9 @@ import Testing
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
         for index in 0..<5 { rig.register("h\(index)", probe) }
         rig.cluster.cut("d1", "e1")
-        rig.results = ["h0": silent, "h1": silent]
+        rig.results = ["h0": timedOut, "h1": timedOut]
         rig.run(seconds: 80)
-        rig.results["h2"] = silent
+        rig.results["h2"] = timedOut
         rig.run(seconds: 5)
         rig.cluster.cuts = []
         rig.run(seconds: 12)
@@ -190,10 +190,10 @@ import Testing
 
     @Test func `nodes of release 1.1 are sent silence as a report`() {
         let hosts = ["a", "b"]
-        rig.cluster.withoutWitness = ["e1"]
+        rig.cluster.withoutIndirectChecks = ["e1"]
         rig.run(seconds: 11)
         for host in hosts { rig.register(host, probe) }
-        rig.results["a"] = silent
+        rig.results["a"] = timedOut
         rig.run(seconds: 3)
         #expect(rig["e1"].listed == ["b"])
         rig.results = [:]
@@ -210,7 +210,7 @@ import Testing
         rig.run(seconds: 9)
         #expect(rig.nodes.allSatisfy { $0.hosts() == ["a"] } && rig.lists("a") == nowhere)
         rig.run(seconds: 5)
-        #expect(rig.nodes.allSatisfy { $0.hosts() == [] && $0.node.healthReport.hidden == 1 })
+        #expect(rig.nodes.allSatisfy { $0.hosts() == [] && $0.node.healthReport.unlisted == 1 })
         rig.run(seconds: 60)
         rig.answer = nil
         rig.run(seconds: 3) { #expect(rig["d1"].renew("a")?.code == 0) }
@@ -246,10 +246,10 @@ import Testing
         rig.register("a", probe, more: removal)
         rig.run(seconds: 5)
         rig.split(["d1"], ["d2", "d3"])
-        rig.results["a"] = silent
+        rig.results["a"] = timedOut
         rig.run(seconds: 400)
         #expect(rig["d1"].node.cluster.peers.allSatisfy { $0.state == .thisNode })
-        #expect(rig["d1"].held("a")?.isHidden == true)
+        #expect(rig["d1"].held("a")?.isUnlisted == true)
     }
 
     @Test func `a seed that is taken out of the settings counts for no majority`() {
@@ -257,9 +257,9 @@ import Testing
         rig.register("a", probe, more: removal)
         rig.run(seconds: 5)
         rig.cluster.kill("d2")
-        rig.results["a"] = silent
+        rig.results["a"] = timedOut
         rig.run(seconds: 200)
-        #expect(rig["d1"].held("a")?.isHidden == true)
+        #expect(rig["d1"].held("a")?.isUnlisted == true)
         var settings = rig["d1"].node.settings
         settings.cluster.configured.removeLast()
         rig["d1"].send { _, _ in .reconfigured(settings) }
@@ -285,7 +285,7 @@ import Testing
         rig.results["a"] = .status(503)
         rig.register("a", probe, more: removal)
         rig.run(seconds: 5)
-        rig.results["a"] = silent
+        rig.results["a"] = timedOut
         rig.run(seconds: 20)
         rig.results["a"] = .status(503)
         rig.run(seconds: 6)
@@ -311,17 +311,17 @@ import Testing
         for host in ["a", "b"] { rig.register(host, "ttl=2s", more: removal) }
         rig.run(seconds: 15)
         rig.register("c", "tcp", address: "grpc://a:80")
-        #expect(rig.states("a") == [nil, nil, nil, nil] && rig["d1"].held("b")?.isHidden == true)
+        #expect(rig.states("a") == [nil, nil, nil, nil] && rig["d1"].held("b")?.isUnlisted == true)
     }
 
     @Test(arguments: ["http://127.0.0.1:80", "http://gateway:80"])
     func `a replica with the same text as its address is no successor`(address: String) {
         rig.register("a", "http://a/ interval=2s failures=1", more: removal, address: address)
         rig.register("b", from: 8, address: address)
-        rig.results["a"] = silent
+        rig.results["a"] = timedOut
         rig.run(seconds: 15)
         rig.register("c", from: 9, address: address)
-        #expect(rig["d1"].held("a")?.isHidden == true)
+        #expect(rig["d1"].held("a")?.isUnlisted == true)
     }
 
     @Test func `another app on another machine cannot remove a hidden instance`() {
@@ -331,7 +331,7 @@ import Testing
             key: key("x", app: "other"), content: content(addrs: ["http://a:80"]), status: .up)
         registration.channel = Channel(id: 2, source: (0, 8))
         rig["d1"].send { id, _ in .requested(id, .register(registration)) }
-        #expect(rig["d1"].held("a")?.isHidden == true)
+        #expect(rig["d1"].held("a")?.isUnlisted == true)
     }
 
     @Test func `a starting node never lists what is silent`() {
@@ -369,7 +369,7 @@ import Testing
 
     @Test func `a port that was never open counts for nothing`() {
         allowProbes()
-        rig.results = ["closed": refused, "silent": .silent("does not answer")]
+        rig.results = ["closed": refused, "silent": .timedOut("does not answer")]
         for host in ["closed", "silent"] { rig.register(host) }
         rig.run(seconds: 100) { #expect(rig["d1"].listed == ["closed", "silent"]) }
     }

@@ -3,7 +3,7 @@ import Testing
 @testable import DiscoveryCore
 
 /// How a verdict travels between nodes, and how it ends. d1 hears the provider of `a`.
-@Suite struct VerdictTests {
+@Suite struct CrashReportTests {
     private let cluster = TestCluster()
     private let nodes: [TestNode]
 
@@ -40,9 +40,9 @@ import Testing
         crash()
         #expect(critical == [true, true, true] && agree(nodes))
         #expect(nodes.allSatisfy { $0.held("a")?.digest == digest })
-        let verdict = nodes[2].held("a")?.conditions.crash
-        #expect(verdict?.reason.text == Array("port 8080 refuses connections".utf8))
-        #expect(verdict?.observer == Array("d1".utf8))
+        let crashReport = nodes[2].held("a")?.conditions.crash
+        #expect(crashReport?.reason.text == Array("port 8080 refuses connections".utf8))
+        #expect(crashReport?.observer == Array("d1".utf8))
     }
 
     @Test(arguments: 0..<3, [false, true])

@@ -1,6 +1,6 @@
-/// The instances of this node's zone whose `Conclusion` has changed, in order. Read from its
+/// The instances of this node's zone whose `ZoneResult` has changed, in order. Read from its
 /// beginning, the log names every instance that is down.
-struct ConclusionLog {
+struct ZoneResultLog {
     private static let spareCount = 1_024
     private static let keyBytes = 96
 
@@ -10,7 +10,7 @@ struct ConclusionLog {
     private var downCount = 0
     /// The highest `downCount` of the epoch.
     private var peak = 0
-    private(set) var end = ConclusionPosition()
+    private(set) var end = ZoneResultPosition()
 
     init(id: NodeID) { end.epoch = ByteHash.join(id.rawValue, 1) }
 

@@ -2,21 +2,23 @@
 ///
 /// The greatest finding of several nodes counts. So silence counts only if nobody has an answer,
 /// or may still get one.
-package enum Finding: UInt8, Comparable, Sendable {
+package enum CheckStatus: UInt8, Comparable, Sendable {
     /// The node cannot make the check.
     case unable
-    case silent
+    case timedOut
     /// The node has too few results so far.
     case pending
     case failing
     /// The check passes, or warns.
     case passing
 
-    package static func < (one: Finding, other: Finding) -> Bool { one.rawValue < other.rawValue }
+    package static func < (one: CheckStatus, other: CheckStatus) -> Bool {
+        one.rawValue < other.rawValue
+    }
 }
 
 /// One node's question to another about an instance, or its notice of one.
-package struct Inquiry: Equatable, Sendable {
+package struct IndirectCheckRequest: Equatable, Sendable {
     package var key: InstanceKey
     /// A hash of the checks that are meant.
     package var signature: UInt64
@@ -36,12 +38,12 @@ package struct Inquiry: Equatable, Sendable {
     }
 }
 
-/// The response to an `Inquiry`.
-package struct Testimony: Equatable, Sendable {
+/// The response to an `IndirectCheckRequest`.
+package struct IndirectCheckResponse: Equatable, Sendable {
     /// The position of the inquiry in its message.
-    package var inquiry: UInt32 = 0
+    package var request: UInt32 = 0
     /// One for each check; none if the node has no instance with these checks.
-    package var findings: [Finding]
+    package var statuses: [CheckStatus]
     /// Whether the findings of all probes come from recent runs.
     package var isRecent: Bool
     /// What the first silent check has run into.
@@ -51,11 +53,11 @@ package struct Testimony: Equatable, Sendable {
     /// Whether the node has seen the instance time out during a mass time-out.
     package var isOfMassTimeout = false
 
-    package init(findings: [Finding] = [], isRecent: Bool = true, reason: Reason = .none) {
-        self.findings = findings
+    package init(statuses: [CheckStatus] = [], isRecent: Bool = true, reason: Reason = .none) {
+        self.statuses = statuses
         self.isRecent = isRecent
         self.reason = reason
     }
 
-    subscript(check: Int) -> Finding { check < findings.count ? findings[check] : .unable }
+    subscript(check: Int) -> CheckStatus { check < statuses.count ? statuses[check] : .unable }
 }

@@ -3,43 +3,43 @@
 /// A verdict is a record beside one version of its instance, and holds until the client is heard
 /// again. Renewals reach all nodes anyway, so no record says that an instance has recovered. A
 /// verdict is not stored: anti-entropy sends it again.
-struct Verdicts {
-    struct Verdict {
-        let evidence: Health
-        /// The time of `evidence.since`.
+struct CrashReports {
+    struct Report {
+        let failure: Health
+        /// The time of `failure.since`.
         let time: Instant
     }
 
-    private var verdicts: [Slot: Verdict] = [:]
+    private var reports: [Slot: Report] = [:]
     private(set) var digests = SlotDigests()
 
     @inline(__always)
-    var isEmpty: Bool { verdicts.isEmpty }
-    var count: Int { verdicts.count }
+    var isEmpty: Bool { reports.isEmpty }
+    var count: Int { reports.count }
     /// In ascending order.
-    var slots: [Slot] { verdicts.keys.sorted() }
+    var slots: [Slot] { reports.keys.sorted() }
     /// For counting only: the order differs from run to run.
-    var unorderedSlots: [Slot] { Array(verdicts.keys) }
+    var unorderedSlots: [Slot] { Array(reports.keys) }
 
-    subscript(slot: Slot) -> Verdict? { verdicts.isEmpty ? nil : verdicts[slot] }
+    subscript(slot: Slot) -> Report? { reports.isEmpty ? nil : reports[slot] }
 
-    mutating func insert(_ verdict: Verdict, on key: InstanceKey, at slot: Slot) {
-        verdicts[slot] = verdict
+    mutating func insert(_ crash: Report, on key: InstanceKey, at slot: Slot) {
+        reports[slot] = crash
         digests.insert(slot, digest: key.health.digest)
     }
 
     /// Returns whether there was a verdict.
     mutating func remove(_ slot: Slot) -> Bool {
         digests.remove(slot)
-        return !verdicts.isEmpty && verdicts.removeValue(forKey: slot) != nil
+        return !reports.isEmpty && reports.removeValue(forKey: slot) != nil
     }
 
     func record(on instance: Instance, at slot: Slot, now: Instant) -> Record? {
         self[slot].map {
             Record(
                 key: instance.key.health, version: instance.version,
-                kind: .critical(reason: $0.evidence.reason), origin: $0.evidence.observer,
-                silence: now - $0.time)
+                kind: .critical(reason: $0.failure.reason), origin: $0.failure.observer,
+                age: now - $0.time)
         }
     }
 }

@@ -1,32 +1,32 @@
 /// What this node finds of an instance, by its own runs and the heartbeats that it knows.
 extension DirectChecker {
     /// Heartbeats that other nodes have passed on count too. Runs from `since` on are recent.
-    func testimony(
+    func response(
         on index: Int, _ entry: CheckedInstance, since: Instant, _ heartbeats: Heartbeats,
         at now: Instant
-    ) -> Testimony {
-        var testimony = entry.blankTestimony(at: now)
+    ) -> IndirectCheckResponse {
+        var response = entry.blankResponse(at: now)
         let all = self[index]
         for (position, check) in entry.checks.enumerated() {
             let progress = all.isEmpty ? nil : all[position]
-            var (finding, reason) = (progress?.finding ?? .unable, progress?.reason ?? .none)
+            var (status, reason) = (progress?.status ?? .unable, progress?.reason ?? .none)
             if check.kind != .ttl {
-                if progress?.began ?? since < since { testimony.isRecent = false }
+                if progress?.began ?? since < since { response.isRecent = false }
                 // A result from before a pause of this node may be hours old.
                 if progress?.began ?? now < heartbeats.stability.listeningSince {
-                    finding = .pending
+                    status = .pending
                 }
             } else if heartbeats.age(of: entry.slot, check: position, at: now) < check.interval {
-                finding = .passing
+                status = .passing
             } else if progress != nil, now - heartbeats.stability.listeningSince >= check.interval {
-                (finding, reason) = (.silent, .expired(check))
+                (status, reason) = (.timedOut, .expired(check))
             } else {
-                finding = .unable
+                status = .unable
             }
-            if finding == .silent, testimony.reason == .none { testimony.reason = reason }
-            testimony.findings.append(finding)
+            if status == .timedOut, response.reason == .none { response.reason = reason }
+            response.statuses.append(status)
         }
-        return testimony
+        return response
     }
 
     /// Whether an answer or a heartbeat is outstanding; nil if no run has begun since `time`.
