@@ -131,7 +131,7 @@ import Testing
         case .steer(let request):
             #expect(OperatorRule.Subject(request.subject.key) == request.subject)
             checkText(request.rule.reason + request.rule.shares.flatMap(\.zone))
-        case .orders(let app): if let app { checkKey(app.packed, 2) }
+        case .rules(let app): if let app { checkKey(app.packed, 2) }
         case .examine(.edit(let registration)): check(.register(registration), batch)
         case .examine(.registered(let app)), .examine(.unchecked(let app)): checkKey(app.packed, 2)
         case .nodes, .drains, .status: break

@@ -106,8 +106,9 @@ extension Decoded {
     }
 
     /// Gives an order, or ends it if `value` is nil. `status`: a new one of the client itself.
-    package static func order(
-        _ kind: Orders.Kind, _ value: String?, for instance: Instance, status: InstanceStatus? = nil
+    package static func operatorAction(
+        _ kind: OperatorActions.Kind, _ value: String?, for instance: Instance,
+        status: InstanceStatus? = nil
     ) -> Decoded {
         let entry = kind.entry(value.map { Array($0.utf8) })
         let change = SetRequest.Change(

@@ -93,7 +93,7 @@ extension Outcome {
         switch self {
         case .done: 204
         case .renewed, .apps, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status, .examined:
+            .inspection, .exchanged, .steered, .rules, .feed, .consumers, .status, .examined:
             200
         case .unchanged: 304
         case .refused(.invalid, _): 400

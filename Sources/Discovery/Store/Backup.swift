@@ -34,7 +34,7 @@ package enum Backup {
         try Files.refuseSpecial(path)
         var kept: String?
         if let earlier = backup(at: path),
-            hasOrder(earlier.stored, unknownTo: stored)
+            hasAction(earlier.stored, unknownTo: stored)
                 || hasPermanentInstance(earlier.stored, unknownTo: stored)
         {
             let name = "\(path).\((stored.time - .epoch) / TimeSpan.second)"
@@ -51,7 +51,7 @@ package enum Backup {
     }
 
     /// A node remembers the end of a drain or an order for a while, so that is known too.
-    private static func hasOrder(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
+    private static func hasAction(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
         func length(_ row: Transaction.Row) -> TimeSpan? { row.record?.rule?.length }
         let known = Set(stored.rows.lazy.filter { length($0) != nil }.map(\.key))
         return (earlier?.rows ?? []).contains { row in

@@ -23,7 +23,7 @@ private struct Rig {
     }
 
     func maintain(_ reason: String?) {
-        let entry = Orders.Kind.maintenance.entry(reason.map { Array($0.utf8) })
+        let entry = OperatorActions.Kind.maintenance.entry(reason.map { Array($0.utf8) })
         let request = SetRequest(changes: [.init(key: key("a"), metadata: .merged([entry]))])
         node.send { id, _ in .requested(id, .set(request)) }
     }

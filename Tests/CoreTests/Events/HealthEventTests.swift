@@ -40,7 +40,7 @@ struct HealthEventTests {
         ] {
             let report = #"{"c":{"output":"\#(note)","status":"\#(state)"}}"#
             let entry = InstanceContent.Entry(
-                key: Array(Orders.reportsKey.utf8), value: Array(report.utf8))
+                key: Array(OperatorActions.reportsKey.utf8), value: Array(report.utf8))
             let status: InstanceStatus = state == "critical" ? .waiting : .up
             _ = rig["d1"].set([.init(key: key("a"), status: status, metadata: .merged([entry]))])
             rig.run(seconds: 1)

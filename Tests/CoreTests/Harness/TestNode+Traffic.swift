@@ -120,5 +120,5 @@ extension TestNode {
         }
     }
 
-    var orderNames: [String] { node.trafficRules(at: now).entries.map(\.subject.name) }
+    var ruleNames: [String] { node.trafficRules(at: now).entries.map(\.subject.name) }
 }

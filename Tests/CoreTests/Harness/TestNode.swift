@@ -370,7 +370,7 @@ extension Outcome {
         switch self {
         case .apps(let views, _): views.isEmpty ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status, .examined:
+            .inspection, .exchanged, .steered, .rules, .feed, .consumers, .status, .examined:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404

@@ -20,7 +20,7 @@ import Testing
         #expect(agree(rig.nodes))
     }
 
-    private func order(_ kind: Orders.Kind, _ value: String, at node: String) {
+    private func operatorAction(_ kind: OperatorActions.Kind, _ value: String, at node: String) {
         let entries = SetRequest.Metadata.merged([kind.entry(Array(value.utf8))])
         send(.set(SetRequest(changes: [.init(key: key("a"), metadata: entries)])), at: node)
     }
@@ -34,8 +34,8 @@ import Testing
     private func report(own status: String, at node: String) {
         let value = Array(status.utf8)
         let entries = [
-            Orders.Kind.override.entry(value),
-            .init(key: Array(Orders.ownOverrideKey.utf8), value: value),
+            OperatorActions.Kind.override.entry(value),
+            .init(key: Array(OperatorActions.ownOverrideKey.utf8), value: value),
         ]
         var change = SetRequest.Change(key: key("a"), status: nil, metadata: .merged(entries))
         change.isOwnReport = true
@@ -45,7 +45,7 @@ import Testing
     @Test(arguments: ["DOWN", "OUT_OF_SERVICE"])
     func `an own report does not make an operator's override end with the instance`(own: String) {
         register(at: "d1", lease: "9s")
-        order(.override, "OUT_OF_SERVICE", at: "d1")
+        operatorAction(.override, "OUT_OF_SERVICE", at: "d1")
         report(own: own, at: "d2")
         rig.run(seconds: 100)
         register(at: "d2", lease: "9s")
@@ -55,7 +55,7 @@ import Testing
     @Test func `an own report does not replace an override that its node has missed`() {
         register(at: "d1")
         rig.split(["d1"], ["d2"])
-        order(.override, "OUT_OF_SERVICE", at: "d1")
+        operatorAction(.override, "OUT_OF_SERVICE", at: "d1")
         report(own: "DOWN", at: "d2")
         heal()
         #expect(rig.nodes.allSatisfy { $0.held("a")?.content.hasOperatorOverride == true })
@@ -68,15 +68,15 @@ import Testing
         for _ in 0..<3 { report(own: statuses[0], at: "d1") }
         report(own: statuses[1], at: "d2")
         heal()
-        #expect(rig.nodes.allSatisfy { $0.held("a")?.orders.override == Array(statuses[1].utf8) })
+        #expect(rig.nodes.allSatisfy { $0.held("a")?.actions.override == Array(statuses[1].utf8) })
     }
 
     @Test func `an own report of UP ends an override, and an override of UP hides no failure`() {
         register(at: "d1")
-        order(.override, "OUT_OF_SERVICE", at: "d1")
+        operatorAction(.override, "OUT_OF_SERVICE", at: "d1")
         report(own: "UP", at: "d2")
         #expect(causes == [[], []])
-        order(.override, "UP", at: "d1")
+        operatorAction(.override, "UP", at: "d1")
         report(own: "DOWN", at: "d2")
         #expect(causes == [[.override], [.override]])
     }

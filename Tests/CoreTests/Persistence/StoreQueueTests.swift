@@ -194,11 +194,11 @@ import Testing
         for days in [-2, 0, 2] as [Int64] {
             last.wait(5 * TimeSpan.second)
             last = StoredNode(after: last, clockStep: days * TimeSpan.day)
-            #expect(last.node.hosts() == ["a"] && last.node.orderNames.count == 1)
+            #expect(last.node.hosts() == ["a"] && last.node.ruleNames.count == 1)
         }
         last = StoredNode(after: last, clockStep: -2 * TimeSpan.day)
         last.node.steer(.schedule(appKey("a.b")), .end)
-        #expect(last.node.orderNames == [])
+        #expect(last.node.ruleNames == [])
     }
 
     @Test func `rows from a clock that was days ahead reach peers, and undo no later write`() {
@@ -249,7 +249,7 @@ import Testing
         cluster.wait(30 * TimeSpan.second)
         for each in [node, peer] {
             #expect(each.hosts() == (isOverruled ? ["a"] : []))
-            #expect(each.orderNames.count == (isOverruled ? 1 : 0))
+            #expect(each.ruleNames.count == (isOverruled ? 1 : 0))
         }
     }
 

@@ -15,7 +15,7 @@ struct EvacuationTests {
         _ = node.register("x0", zone: "x", release: "2")
         #expect(node.hostsInTraffic() == ["y0"] && node.hosts().count == 4)
         node.wait(TimeSpan.minute)
-        #expect(node.hostsInTraffic().count == 4 && node.orderNames == [])
+        #expect(node.hostsInTraffic().count == 4 && node.ruleNames == [])
     }
 
     @Test func `an app is spared for just as long as it has no other instance`() {
@@ -87,7 +87,7 @@ struct EvacuationTests {
             _ = node.steering(.zone(zone), .forAnHour)
         }
         cluster.wait(TimeSpan.second)
-        #expect(right.orderNames.count == 2)
+        #expect(right.ruleNames.count == 2)
         #expect(ahead.hostsInTraffic() == ["y0"] && right.hostsInTraffic() == ["y0"])
     }
 
@@ -118,7 +118,7 @@ struct EvacuationTests {
             let next = TestNode(
                 id: 2, at: Moment(wall: stored.time - TimeSpan.second, monotonic: 1))
             next.send { [stored] _, _ in .restored(stored) }
-            #expect(next.orderNames.count == count)
+            #expect(next.ruleNames.count == count)
         }
     }
 
@@ -146,7 +146,7 @@ struct EvacuationTests {
         _ = node.cancel("x0", zone: "x")
         _ = node.register("moved", zone: "y", addrs: ["http://x-0:1"])
         #expect(node.hostsInTraffic() == ["x1", "y0"])
-        #expect(node.steer(.machine("x-0"), .forAnHour)?.code == 0 && node.orderNames.count == 1)
+        #expect(node.steer(.machine("x-0"), .forAnHour)?.code == 0 && node.ruleNames.count == 1)
         #expect(node.hostsInTraffic() == ["x1", "y0"])
         node.steer(.machine("x-0"), .end)
         #expect(node.hostsInTraffic() == ["x1", "moved", "y0"])
@@ -161,7 +161,7 @@ struct EvacuationTests {
         #expect(
             callers.first?.before.map(\.zone) == [Array("sh001".utf8)] && effect?.exemptCount == 0)
         #expect(node.steer(.zone("sh01"), .forAnHour)?.refusalText.contains("zone sh01") == true)
-        #expect(node.orderNames == [] && node.hostsInTraffic().count == 2)
+        #expect(node.ruleNames == [] && node.hostsInTraffic().count == 2)
         _ = node.register("d2", app: "infra.discovery", zone: "y", status: .waiting)
         _ = node.register("d3", app: "infra.discovery", zone: "y", addrs: [])
         node.steer(.zone("sh001"), .forAnHour)
@@ -207,8 +207,8 @@ struct EvacuationTests {
         node.steer(.zone("x"), .forAnHour)
         #expect(node.hostsInTraffic() == ["y0"])
         _ = node.steering(.zone("x"), .end)
-        for _ in 0..<100 where !node.orderNames.isEmpty { node.tick() }
-        #expect(node.orderNames.isEmpty && node.node.held(key("x0", zone: "x"))?.status == .waiting)
+        for _ in 0..<100 where !node.ruleNames.isEmpty { node.tick() }
+        #expect(node.ruleNames.isEmpty && node.node.held(key("x0", zone: "x"))?.status == .waiting)
         _ = node.cancel("y0", zone: "y")
         #expect(node.node.held(key("x0", zone: "x"))?.status == .up)
     }
@@ -237,9 +237,9 @@ struct EvacuationTests {
         rig.cluster.wait(5 * TimeSpan.minute)
         rig.cluster.resume("d2")
         rig.cluster.wait(5 * TimeSpan.minute - TimeSpan.second)
-        #expect(rig.nodes.map(\.orderNames.count) == [1, 1])
+        #expect(rig.nodes.map(\.ruleNames.count) == [1, 1])
         rig.cluster.wait(2 * TimeSpan.second)
-        #expect(rig.nodes.map(\.orderNames.count) == [0, 0])
+        #expect(rig.nodes.map(\.ruleNames.count) == [0, 0])
     }
 
     @Test(arguments: ["x1", "x2"])

@@ -87,7 +87,7 @@ struct SplitTests {
         #expect(node.shares(from: "x") == ["x": 75, "y": 25])
         #expect(node.permille(of: "2", from: "x") == 200)
         node.steer(.schedule(appKey("a.b")), .end)
-        #expect(node.orderNames == ["split of dev/a.b"])
+        #expect(node.ruleNames == ["split of dev/a.b"])
     }
 
     @Test func `a zone that has only the canary spills over`() {
@@ -132,7 +132,7 @@ struct SplitTests {
         #expect(refusal(.split(["1": 50, "2": 10])).contains("for the other 40 %"))
         #expect(refusal(.split(["2": 50])).contains("would get 5.0 times the requests"))
         let dry = node.steer(subject, .split(["2": 50]), isDryRun: true)?.trafficReport
-        #expect(dry?.effect.split?.objections.count == 1 && node.orderNames == [])
+        #expect(dry?.effect.split?.objections.count == 1 && node.ruleNames == [])
         #expect(
             dry?.effect.split?.subsets.map { [$0.before, $0.after] } == [[100, 500], [900, 500]])
         node.steer(subject, .split(["2": 50]), isForced: true)

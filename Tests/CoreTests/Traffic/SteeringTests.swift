@@ -22,7 +22,7 @@ struct SteeringTests {
             node.shares(from: "x") == ["x": 75, "y": 25] && node.shares(from: "y") == ["x": 100])
         node.steer(.spillOver(app), .percent(0))
         node.steer(.schedule(app), .end)
-        #expect(node.shares(from: "x") == ["y": 100] && node.orderNames == [])
+        #expect(node.shares(from: "x") == ["y": 100] && node.ruleNames == [])
         #expect(node.steer(.schedule(app), .end)?.code == -404)
     }
 
@@ -83,16 +83,16 @@ struct SteeringTests {
     }
 
     @Test func `a rule that is redated to before the end of its schedule goes`() {
-        var orders = RuleTable()
+        var rules = RuleTable()
         for (subject, order, version) in [
             (.schedule(app), .end, 50), (.shares(from: "x"), .shares(["y": 1]), 1_010),
             (.shares(from: "y"), .shares(["y": 1]), 1_060),
         ] as [(OperatorRule.Subject, OperatorRule, RecordVersion)] {
             let record = Record(key: subject.key, version: version, kind: .rule(order))
-            orders.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
+            rules.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
         }
         let kept = OperatorRule.Subject.shares(from: "y").key
-        #expect(orders.restamp(after: 100) { $0 - 1_000 } == [kept] && orders.trafficRuleCount == 2)
+        #expect(rules.restamp(after: 100) { $0 - 1_000 } == [kept] && rules.trafficRuleCount == 2)
     }
 
     @Test func `names that nobody knows are refused, unless the order is forced`() {
@@ -107,7 +107,7 @@ struct SteeringTests {
         #expect(
             node.steer(.spillOver(appKey("infra.discovery")), .percent(1), isForced: true)?.code
                 == -400)
-        #expect(node.orderNames == [])
+        #expect(node.ruleNames == [])
         #expect(node.steer(.shares(from: "x"), typo, isForced: true)?.code == 0)
     }
 
@@ -157,7 +157,7 @@ struct SteeringTests {
         _ = one.steering(.shares(from: "y"), .shares(["x": 1]))
         cluster.cuts = []
         cluster.wait(15 * TimeSpan.second)
-        for node in [one, other] { #expect(node.orderNames == ["schedule of dev/a.b from y"]) }
+        for node in [one, other] { #expect(node.ruleNames == ["schedule of dev/a.b from y"]) }
         #expect(agree([one, other]))
     }
 
@@ -181,14 +181,14 @@ struct SteeringTests {
     }
 
     @Test func `an author with its share takes over no order, and any other may end one`() {
-        var orders = RuleTable()
+        var rules = RuleTable()
         func give(_ number: Int, by author: UInt8) -> Bool {
             var order = OperatorRule.percent(50)
             order.author = [author]
             let subject = OperatorRule.Subject.spillOver(appKey("\(number)"))
-            guard orders.hasRoom(for: subject, by: order.author) else { return false }
+            guard rules.hasRoom(for: subject, by: order.author) else { return false }
             let record = Record(key: subject.key, version: 1, kind: .rule(order), origin: [])
-            orders.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
+            rules.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
             return true
         }
         let given = (0..<10_000).map { give($0, by: 1) } + (10_000..<15_000).map { give($0, by: 2) }
@@ -198,20 +198,20 @@ struct SteeringTests {
 
     @Test(.slow, arguments: [8, 250])
     func `greedy authors leave room for the orders of another`(nameLength: Int) {
-        var orders = RuleTable()
+        var rules = RuleTable()
         for author in 1...4 as ClosedRange<UInt8> {
             var order = OperatorRule.percent(50)
             order.author = [author]
             for number in 0..<RuleTable.countMax {
                 let name = String(repeating: "a", count: nameLength - 8) + "\(author).\(number)"
                 let subject = OperatorRule.Subject.shares(appKey(name), from: Array(name.utf8))
-                guard orders.hasRoom(for: subject, by: order.author) else { continue }
+                guard rules.hasRoom(for: subject, by: order.author) else { continue }
                 let record = Record(key: subject.key, version: 1, kind: .rule(order), origin: [])
-                orders.put(
+                rules.put(
                     record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
             }
         }
-        #expect(orders.trafficRuleCount > RuleTable.countMax / 2)
-        #expect((0..<500).allSatisfy { orders.hasRoom(for: .spillOver(appKey("\($0)")), by: [9]) })
+        #expect(rules.trafficRuleCount > RuleTable.countMax / 2)
+        #expect((0..<500).allSatisfy { rules.hasRoom(for: .spillOver(appKey("\($0)")), by: [9]) })
     }
 }

@@ -50,7 +50,7 @@ struct WithdrawalTests {
         let learner = cluster.start("d3", seeds: ["d2"])
         cluster.cuts = []
         cluster.wait(2 * TimeSpan.minute)
-        #expect(right.orderNames.count == 1 && learner.orderNames.isEmpty)
+        #expect(right.ruleNames.count == 1 && learner.ruleNames.isEmpty)
     }
 
     @Test(arguments: Way.allCases)

@@ -33,7 +33,7 @@ extension SideBySideTests {
             case .drain, .undrain, .schedule, .split, .splitUpdate, .warmUp:
                 GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
             case .evacuate: GuardedNode.outside == nil ? Caller.allCases : [.address, .node]
-            case .fetch, .fetchs, .poll, .polls, .balance, .why, .orders, .events, .registered,
+            case .fetch, .fetchs, .poll, .polls, .balance, .why, .rules, .events, .registered,
                 .unchecked, .drains:
                 [.token, .address, .certificate, .node]
             case .fetchAll: [.token, .node]

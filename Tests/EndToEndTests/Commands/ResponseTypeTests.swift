@@ -47,7 +47,7 @@ extension SideBySideTests {
                 )
             case .split, .splitUpdate: ([app + "&shares=2=5&force=true"], API.RuleReport.self)
             case .warmUp: ([app + "&seconds=60"], API.RuleReport.self)
-            case .orders: (["", app], API.Rules.self)
+            case .rules: (["", app], API.Rules.self)
             }
         }
 

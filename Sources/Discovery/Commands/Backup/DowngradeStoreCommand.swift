@@ -34,10 +34,10 @@ struct DowngradeStoreCommand: ClientCommand {
             if format.json { return try format.show(.record(["notes": .texts([note])])) }
             return try CommandOutput.write(line: note)
         }
-        try outcome.show("rewritten for release 1.0", in: store, hasOrders: false, format)
-        if let orders = outcome.stored?.trafficRuleCount, orders > 0 {
+        try outcome.show("rewritten for release 1.0", in: store, hasActions: false, format)
+        if let actions = outcome.stored?.trafficRuleCount, actions > 0 {
             StandardStream.error.write(
-                line: "warning: release 1.0 has no traffic rules, so these are left out: \(orders)"
+                line: "warning: release 1.0 has no traffic rules, so these are left out: \(actions)"
             )
         }
         let permanent = (outcome.stored?.rows ?? []).count { row in

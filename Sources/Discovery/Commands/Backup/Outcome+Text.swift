@@ -4,11 +4,11 @@ internal import DiscoveryWire
 
 extension Backup.Outcome {
     func show(
-        _ what: String, in folder: String, hasOrders: Bool = true, notes further: [String] = [],
+        _ what: String, in folder: String, hasActions: Bool = true, notes further: [String] = [],
         _ format: OutputOptions
     ) throws(CommandFailure) {
         var written = stored ?? Transaction(time: .epoch)
-        if !hasOrders { written.rows.removeAll { $0.record?.trafficRule != nil } }
+        if !hasActions { written.rows.removeAll { $0.record?.trafficRule != nil } }
         var notes = kept.map { ["the former store is \(folder)/\($0)"] } ?? []
         if unreadableCount > 0 {
             notes.append(

@@ -20,7 +20,7 @@ struct DrainCommand: ClientCommand {
             program, because some clients call once more.
 
             To drain an instance, you must be an operator, or in a team that may write the app. \
-            \(OrderOptions.whoMay)
+            \(RuleOptions.whoMay)
 
             EXAMPLE
               $ discovery drain demo.hello host-3 --for 2h --reason "new disk"

@@ -11,7 +11,7 @@ struct EvacuateCommand: ClientCommand {
             later. An app is exempt for as long as it has no healthy instance elsewhere that takes \
             traffic. discovery rules shows the evacuations in force.
 
-            Only operators may evacuate. \(OrderOptions.whoMay)
+            Only operators may evacuate. \(RuleOptions.whoMay)
 
             EXAMPLES
               $ discovery evacuate --zone sh001 --for 1h --reason "power" --dry-run
@@ -49,7 +49,7 @@ struct EvacuateCommand: ClientCommand {
     @Flag(help: "Evacuate even if the node knows no such zone or machine.")
     var force = false
 
-    @OptionGroup var order: OrderOptions
+    @OptionGroup var options: RuleOptions
 
     @OptionGroup var removal: RemovalOptions
 
@@ -60,7 +60,7 @@ struct EvacuateCommand: ClientCommand {
         }
         try NameArgument.check([("--zone", zone), ("--machine", machine)])
         try length?.checkEnd()
-        if end ? length != nil : length == nil || order.reason == nil {
+        if end ? length != nil : length == nil || options.reason == nil {
             throw ValidationError("Give either --for and --reason, or --end.")
         }
     }
@@ -70,9 +70,9 @@ struct EvacuateCommand: ClientCommand {
             ("zone", zone), ("machine", machine), ("seconds", length?.ahead.seconds),
             ("revoke", "\(end)"), ("force", "\(force)"),
         ]
-        let registry = try order.nodes.connect()
-        guard end else { return try order.send(.evacuate, fields, to: registry) }
-        try order.end(
+        let registry = try options.nodes.connect()
+        guard end else { return try options.send(.evacuate, fields, to: registry) }
+        try options.end(
             .evacuate, fields, at: registry, removal, nothing: "no such evacuation is in force")
     }
 }

@@ -23,7 +23,7 @@ struct RuleListOptions: ParsableArguments {
         }
         app?.warnOfCase(at: registry)
         return RuleList(
-            try registry.ask(.orders, app?.fields ?? []).data(), env: app?.env ?? env,
+            try registry.ask(.rules, app?.fields ?? []).data(), env: app?.env ?? env,
             appID: app?.appid)
     }
 
@@ -83,7 +83,7 @@ struct RuleList {
     )
         throws(CommandFailure) -> [String]
     {
-        guard let response = try registry.askIfServed(.orders, app.fields), response.code == 0
+        guard let response = try registry.askIfServed(.rules, app.fields), response.code == 0
         else {
             return []
         }

@@ -55,7 +55,7 @@ struct ScheduleCommand: ParsableCommand {
                 average. The further a zone falls below the threshold, the more of its requests go \
                 to the other zones.
 
-                \(OrderOptions.whoMay) For one app, the token of the app's team is enough.
+                \(RuleOptions.whoMay) For one app, the token of the app's team is enough.
 
                 EXAMPLES
                   $ discovery schedule set demo.hello --from sh001 --to sh001=3,sh002=1
@@ -86,7 +86,7 @@ struct ScheduleCommand: ParsableCommand {
         @Flag(help: "Set the traffic rule even if the node knows no such app, env or zone.")
         var force = false
 
-        @OptionGroup var order: OrderOptions
+        @OptionGroup var options: RuleOptions
 
         func validate() throws {
             try length?.checkEnd()
@@ -99,12 +99,12 @@ struct ScheduleCommand: ParsableCommand {
         private var percent: String? { spillOver.map { String($0.prefix { $0 != "%" }) } }
 
         func carryOut() throws(CommandFailure) {
-            let registry = try order.nodes.connect()
+            let registry = try options.nodes.connect()
             let fields: [(String, String?)] = [
                 ("shares", to.isEmpty ? nil : to.joined(separator: ",")), ("spill_over", percent),
                 ("seconds", length?.ahead.seconds), ("force", "\(force)"),
             ]
-            try order.send(.schedule, try scope.fields(at: registry) + fields, to: registry)
+            try options.send(.schedule, try scope.fields(at: registry) + fields, to: registry)
         }
     }
 
@@ -127,7 +127,7 @@ struct ScheduleCommand: ParsableCommand {
         @Flag(help: "End only the spill-over.")
         var spillOver = false
 
-        @OptionGroup var order: OrderOptions
+        @OptionGroup var options: RuleOptions
 
         @OptionGroup var removal: RemovalOptions
 
@@ -138,11 +138,11 @@ struct ScheduleCommand: ParsableCommand {
         }
 
         func carryOut() throws(CommandFailure) {
-            let registry = try order.nodes.connect()
+            let registry = try options.nodes.connect()
             let fields: [(String, String?)] = [
                 ("revoke", "true"), ("spill_over", spillOver ? "0" : nil),
             ]
-            try order.end(
+            try options.end(
                 .schedule, try scope.fields(at: registry) + fields, at: registry, removal,
                 nothing: "no such traffic rule is in force")
         }

@@ -44,7 +44,7 @@ struct SplitCommand: ParsableCommand {
                 """)
         var force = false
 
-        @OptionGroup var order: OrderOptions
+        @OptionGroup var options: RuleOptions
 
         func validate() throws {
             if to.isEmpty { throw ValidationError("Give the percentages, like --to 2=5.") }
@@ -53,11 +53,11 @@ struct SplitCommand: ParsableCommand {
         }
 
         func send(_ route: Route) throws(CommandFailure) {
-            let registry = try order.nodes.connect()
+            let registry = try options.nodes.connect()
             let fields: [(String, String?)] = [
                 ("by", by), ("shares", to.joined(separator: ",")), ("force", "\(force)"),
             ]
-            try order.send(
+            try options.send(
                 route, try env.ruleFields(app.appID, at: registry) + fields, to: registry)
         }
     }
@@ -72,7 +72,7 @@ struct SplitCommand: ParsableCommand {
                 Other percentages reach clients as weights, so the command names the consumers \
                 that ignore weights. An app without a split gets one.
 
-                \(OrderOptions.whoMay) The token of the app's team is enough too.
+                \(RuleOptions.whoMay) The token of the app's team is enough too.
 
                 EXAMPLES
                   $ discovery split update demo.hello --to 2=5
@@ -94,7 +94,7 @@ struct SplitCommand: ParsableCommand {
                 The instances of all versions that you do not name share the remainder, also those \
                 of a version that had 0 %. For the steps of a release, use discovery split update.
 
-                \(OrderOptions.whoMay) The token of the app's team is enough too.
+                \(RuleOptions.whoMay) The token of the app's team is enough too.
 
                 EXAMPLES
                   $ discovery split set demo.hello --to 2=5
@@ -126,14 +126,14 @@ struct SplitCommand: ParsableCommand {
 
         @OptionGroup var env: EnvOptions
 
-        @OptionGroup var order: OrderOptions
+        @OptionGroup var options: RuleOptions
 
         @OptionGroup var removal: RemovalOptions
 
         func carryOut() throws(CommandFailure) {
-            let registry = try order.nodes.connect()
+            let registry = try options.nodes.connect()
             let fields = try env.ruleFields(app.appID, at: registry) + [("revoke", "true")]
-            try order.end(.split, fields, at: registry, removal, nothing: "the app has no split")
+            try options.end(.split, fields, at: registry, removal, nothing: "the app has no split")
         }
     }
 

@@ -46,7 +46,7 @@ struct WarmUpCommand: ParsableCommand {
                 and then a half. Each step takes a third of --over, but the first step may take \
                 twice as long.
 
-                \(OrderOptions.whoMay) For one app, the token of the app's team is enough.
+                \(RuleOptions.whoMay) For one app, the token of the app's team is enough.
 
                 EXAMPLES
                   $ discovery warm-up set demo.hello --over 3m
@@ -66,16 +66,16 @@ struct WarmUpCommand: ParsableCommand {
         @Flag(help: "Set the warm-up even if the node knows no such app or env.")
         var force = false
 
-        @OptionGroup var order: OrderOptions
+        @OptionGroup var options: RuleOptions
 
         func validate() throws {
             if over.milliseconds != 0 { try over.check("--over", in: 30_000...3_600_000) }
         }
 
         func carryOut() throws(CommandFailure) {
-            let registry = try order.nodes.connect()
+            let registry = try options.nodes.connect()
             let fields: [(String, String?)] = [("seconds", over.seconds), ("force", "\(force)")]
-            try order.send(
+            try options.send(
                 .warmUp, try scope.env.ruleFields(scope.appID, at: registry) + fields, to: registry)
         }
     }
@@ -95,13 +95,13 @@ struct WarmUpCommand: ParsableCommand {
 
         @OptionGroup var scope: Scope
 
-        @OptionGroup var order: OrderOptions
+        @OptionGroup var options: RuleOptions
 
         @OptionGroup var removal: RemovalOptions
 
         func carryOut() throws(CommandFailure) {
-            let registry = try order.nodes.connect()
-            try order.end(
+            let registry = try options.nodes.connect()
+            try options.end(
                 .warmUp, try scope.env.ruleFields(scope.appID, at: registry) + [("revoke", "true")],
                 at: registry,
                 removal, nothing: "no such warm-up is in force")

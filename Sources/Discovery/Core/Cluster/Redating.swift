@@ -29,20 +29,20 @@ struct Redating {
     /// What was done before the write in this version stays no later than that, even if its own
     /// version is within the limit.
     func correct(
-        _ amendment: inout Amendment?, _ orders: inout OrderVersions?, of version: RecordVersion
+        _ amendment: inout Amendment?, _ actions: inout ActionVersions?, of version: RecordVersion
     ) {
         let latest = corrected(version)
         if let register = amendment?.registerVersion {
             amendment?.registerVersion = min(corrected(register), latest)
         }
-        orders = orders?.restamped { min(corrected($0), latest) }
+        actions = actions?.restamped { min(corrected($0), latest) }
     }
 
     func corrected(record: Record) -> Record {
         guard record.version > limit, var state = record.state else { return record }
         (state.registered, state.upSince) = (corrected(state.registered), corrected(state.upSince))
         state.servingSince = state.servingSince.map(corrected)
-        correct(&state.amendment, &state.orderVersions, of: record.version)
+        correct(&state.amendment, &state.actionVersions, of: record.version)
         var record = record
         (record.version, record.kind) = (corrected(record.version), .instance(state))
         return record

@@ -108,7 +108,7 @@ extension Input {
     var comesAfterWrites: Bool {
         switch self {
         case .requested(_, .query), .requested(_, .drains), .requested(_, .inspect),
-            .requested(_, .orders), .requested(_, .examine), .clientLeft:
+            .requested(_, .rules), .requested(_, .examine), .clientLeft:
             true
         default: false
         }

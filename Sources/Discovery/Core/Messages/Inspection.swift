@@ -6,7 +6,7 @@ package struct Inspection: Sendable {
     package let catalogLatest: Int64
     package let drains: [DrainEntry]
     /// The traffic rules: those that concern the inspected app, or else all.
-    package let orders: TrafficListing
+    package let rules: TrafficListing
     /// The instances of the inspected app that take traffic, with its schedule.
     package let app: AppView?
     package let inspected: InspectedApp?

@@ -12,7 +12,7 @@ package enum Operation: Sendable {
     /// A traffic order, or its end.
     indirect case steer(TrafficRequest)
     /// The traffic orders in force: all, or those that concern one app.
-    case orders(AppKey?)
+    case rules(AppKey?)
     case query(Query)
     case nodes(ofAllZones: Bool = false)
     case drains
@@ -31,7 +31,7 @@ package enum Operation: Sendable {
 
     package enum Kind: Sendable {
         case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange
-        case steer, orders, events, consumers, status, examine
+        case steer, rules, events, consumers, status, examine
     }
 
     package var kind: Kind {
@@ -42,7 +42,7 @@ package enum Operation: Sendable {
         case .set: .set
         case .drain: .drain
         case .steer: .steer
-        case .orders: .orders
+        case .rules: .rules
         case .query: .query
         case .nodes: .nodes
         case .drains: .drains
@@ -80,7 +80,7 @@ package enum Operation: Sendable {
         case .events(let query): return query.filter.app.map { [$0] } ?? []
         case .consumers(let query): return [query.app]
         case .examine(let examination): return [examination.app]
-        case .inspect(_, let app, _), .orders(let app): return app.map { [$0] } ?? []
+        case .inspect(_, let app, _), .rules(let app): return app.map { [$0] } ?? []
         case .nodes, .drains, .status, .exchange: return []
         }
     }

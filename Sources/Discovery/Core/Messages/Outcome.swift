@@ -19,7 +19,7 @@ package enum Outcome: Sendable {
     indirect case drained(DrainReport)
     case drains([DrainEntry])
     indirect case steered(TrafficReport)
-    indirect case orders(TrafficListing)
+    indirect case rules(TrafficListing)
     indirect case events(EventReport)
     indirect case feed(FeedPage)
     /// The view has all instances, among which the apps of the consumers are found.

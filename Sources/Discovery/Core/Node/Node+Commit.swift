@@ -150,7 +150,7 @@ extension Node {
         reviews.noteChange(of: slot, in: app, at: step.now)
         if registry.apps[Int(app)].states.total == 1 { emptiedApps.remove(record.key.app) }
         registry.setAmendment(state.amendment, of: slot)
-        registry.setOrderVersions(state.orderVersions, of: slot)
+        registry.setActionVersions(state.actionVersions, of: slot)
         registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
         if record.key.isOfMachine {
             let news = Health(writeOf: record.version, at: record.origin)
@@ -223,9 +223,9 @@ extension Node {
     mutating func restamp(_ slot: Slot, to version: RecordVersion, in step: inout Step) {
         var amendment = registry.amendments[slot]
         amendment?.registerVersion = version
-        let orders = registry.orderLog(of: slot).versions.restamped { min($0, version) }
+        let actions = registry.actionLog(of: slot).versions.restamped { min($0, version) }
         registry.setAmendment(amendment, of: slot)
-        registry.setOrderVersions(orders, of: slot)
+        registry.setActionVersions(actions, of: slot)
         commit(.version(version), to: slot, in: &step)
         cluster.replicate([registry[slot].key], at: step.now)
     }
@@ -239,10 +239,10 @@ extension Node {
         for slot in registry.allSlots
         where registry[slot].version > limit || registry[slot].servingSince > limit.time {
             var amendment = registry.amendments[slot]
-            var orders: OrderVersions? = registry.orderLog(of: slot).versions
-            redating.correct(&amendment, &orders, of: registry[slot].version)
+            var actions: ActionVersions? = registry.actionLog(of: slot).versions
+            redating.correct(&amendment, &actions, of: registry[slot].version)
             registry.setAmendment(amendment, of: slot)
-            registry.setOrderVersions(orders, of: slot)
+            registry.setActionVersions(actions, of: slot)
             commit(.redated(redating), to: slot, in: &step)
             cluster.replicate([registry[slot].key], at: now)
         }

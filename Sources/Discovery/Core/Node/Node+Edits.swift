@@ -17,8 +17,8 @@ extension Node {
             if let rejection = asEdit(&edit, of: slot) { return rejection }
             var state = state(of: edit, at: step.wall)
             if settings.isHealthAware {
-                let orders = orderLog(of: edit.key, slot, at: step.now)
-                _ = keepOrders(orders, in: &state, of: edit, version: step.version)
+                let actions = actionLog(of: edit.key, slot, at: step.now)
+                _ = keepActions(actions, in: &state, of: edit, version: step.version)
             }
             let old = registry[slot]
             return .examined(
@@ -40,7 +40,8 @@ extension Node {
             .elementsEqual(old.content.addresses.joined(separator: comma))
         if isInPlace { parts.addrs = old.content.addresses }
         // An export has the status that a maintenance or an override gives.
-        let isKeptOut = parts.metadata.contains { Orders.Kind($0) != nil } && old.orders.keepOut
+        let isKeptOut =
+            parts.metadata.contains { OperatorActions.Kind($0) != nil } && old.actions.keepOut
         if isKeptOut, edit.status == .waiting { edit.status = old.clientStatus }
         edit.content =
             InstanceContent(

@@ -10,7 +10,7 @@ extension Node {
         let inspection = Inspection(
             moment: step.moment, facts: facts(step.journal.statistics, at: step.moment),
             catalogLatest: watches.catalogLatest(of: env), drains: drains,
-            orders: trafficRules(of: key, at: step.moment),
+            rules: trafficRules(of: key, at: step.moment),
             app: app.map { watches.view($0, nil, InstanceStatus.up.mask, nil, &registry, at: now) },
             inspected: key.map { InspectedApp(key: $0, zones: zones) },
             heartbeatAges: zones.flatMap(\.slots).map { heartbeats.age(of: $0, at: now) },

@@ -138,7 +138,7 @@ extension Node {
             age: leases.heartbeats.age(of: slot, at: now),
             text: isReplaced ? Array("a newer instance has replaced it".utf8) : [])
         let keepsRecord =
-            !key.isOfNode && (cluster.mayHaveMissed(key) || !registry[slot].orders.isEmpty)
+            !key.isOfNode && (cluster.mayHaveMissed(key) || !registry[slot].actions.isEmpty)
         let last = keepsRecord ? records.record(at: slot, now).unmarked : nil
         remove(slot, cancelled: nil, in: &step)
         removals.addEviction(key, version: version, last: last, at: now)

@@ -72,7 +72,7 @@ extension Node {
             }
             let isOrdered =
                 registry.traffic.rules.isDrained(key)
-                || !orderLog(of: key, nil, at: pauses.lastStep).orders.isEmpty
+                || !actionLog(of: key, nil, at: pauses.lastStep).actions.isEmpty
             keys.insert(key, at: isOrdered ? 0 : keys.count)
         }
         return keys
@@ -140,7 +140,7 @@ extension Node {
         let age = step.wall - registry[new].registered
         guard age < entry.detectionTime, !entry.wasHeard(within: age, leases.heartbeats, step.now)
         else { return }
-        handOverOrders(from: slot, to: new, in: &step)
+        handOverActions(from: slot, to: new, in: &step)
         checks.removeForGood(slot, because: "its machine has registered the ID anew", in: &step)
         carryOutCheckActions(in: &step)
     }

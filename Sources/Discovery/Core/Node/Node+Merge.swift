@@ -58,7 +58,7 @@ extension Node {
         if decoded.needsReissue(of: registry[slot], cluster.gaps) {
             commit(.reissue(for: .health), to: slot, in: &step)
         }
-        if known == nil { takeCancelledOrders(for: slot, in: &step) }
+        if known == nil { takeCancelledActions(for: slot, in: &step) }
         return joined
     }
 
@@ -95,7 +95,7 @@ extension Node {
         -> Merged
     {
         if let slot, registry[slot].version > record.version, !cancels(record, slot) {
-            takeOrders(of: record, for: slot, in: &step)
+            takeActions(of: record, for: slot, in: &step)
             return .stale(records.record(at: slot, step.now))
         }
         switch record.kind {
@@ -143,7 +143,7 @@ extension Node {
             step.log(.survivedCancel(registry[slot]))
             return .stale(records.record(at: slot, step.now))
         }
-        keepOrders(of: slot, cancelled: record.version, in: &step)
+        keepActions(of: slot, cancelled: record.version, in: &step)
         // Such a peer may hold the `set` that has missed the cancel, and would bring it back.
         let isRaised = held.version > record.version && cluster.hasPeersWithoutAmendments
         let version = isRaised ? held.version : record.version
@@ -226,7 +226,7 @@ extension Node {
         {
             return merged
         }
-        if settings.isHealthAware, addMissedOrders(to: &record, &state, slot, at: step.now) {
+        if settings.isHealthAware, addMissedActions(to: &record, &state, slot, at: step.now) {
             record.kind = .instance(state)
             if let merged = reinstate(record, in: &step) { return merged }
             spec = settings.spec(of: record.key, state)

@@ -18,8 +18,8 @@ extension Node {
         case .set(let request): backlogs.sets.add(request, for: id, of: batch)
         case .drain(let request): step.acting(for: request.author) { drain(id, request, in: &$0) }
         case .steer(let request): queue(request, for: id, of: batch, in: &step)
-        case .orders(let app):
-            step.respond(to: id, .orders(trafficRules(of: app, at: step.moment)))
+        case .rules(let app):
+            step.respond(to: id, .rules(trafficRules(of: app, at: step.moment)))
         case .examine(let examination):
             let outcome = examine(examination, in: step)
             step.respond(to: id, outcome)

@@ -109,7 +109,7 @@ extension Node {
         carryOutCheckActions(in: &step)
         registry.indexIDs(of: slot, from: old.content, to: spec.content, at: step.wall)
         registry.setAmendment(state.amendment, of: slot)
-        registry.setOrderVersions(state.orderVersions, of: slot)
+        registry.setActionVersions(state.actionVersions, of: slot)
         commit(.write(record, state, spec, servingSince: start), to: slot, in: &step)
         if isNewProcess { noteRegistration(of: slot, in: step) }
         if hasNewLease || hasNewChecks { regrade(slot, in: &step) }

@@ -83,7 +83,7 @@ extension Node {
                 content: content, status: change.status ?? old.ownStatus,
                 registered: old.registered, upSince: old.upSince)
             let version = step.nextVersion(after: old.version)
-            if request.sender.isClient, !giveOrders(change, at: slot, version: version, to: &state)
+            if request.sender.isClient, !giveActions(change, at: slot, version: version, to: &state)
             {
                 return .refused(.refused(.invalid, "metadata leaves no room for operator actions"))
             }
@@ -96,7 +96,7 @@ extension Node {
             }
             plans.append(
                 Plan(
-                    slot: slot, spec: spec, orderVersions: state.orderVersions,
+                    slot: slot, spec: spec, actionVersions: state.actionVersions,
                     keys: change.metadata.keys(changedIn: old.content),
                     hasStatus: change.status != nil, isSetUp: change.status == .up,
                     isLarger: content.packed.count > old.content.packed.count))
@@ -117,7 +117,7 @@ extension Node {
         var state = Record.State(
             content: plan.spec.content, status: plan.spec.status, registered: old.registered,
             upSince: plan.isSetUp ? step.wall : old.upSince)
-        state.orderVersions = plan.orderVersions
+        state.actionVersions = plan.actionVersions
         state.amendment = registry.amendments[slot] ?? Amendment(registerVersion: old.version)
         state.amendment?.add(keys: plan.keys, hasStatus: plan.hasStatus)
         state.source = checks.source(of: slot).bytes
@@ -136,7 +136,9 @@ extension Node {
             return old.key
         }
         record.origin = request.sender.isClient ? own.origin : []
-        if !request.sender.isClient { _ = addMissedOrders(to: &record, &state, slot, at: step.now) }
+        if !request.sender.isClient {
+            _ = addMissedActions(to: &record, &state, slot, at: step.now)
+        }
         replace(slot, record, state, plan.spec, in: &step)
         if let check = request.check { noteHeartbeat(of: slot, check: Int(check), in: &step) }
         return old.key
@@ -146,7 +148,7 @@ extension Node {
     private struct Plan {
         let slot: Slot
         let spec: InstanceSpec
-        let orderVersions: OrderVersions?
+        let actionVersions: ActionVersions?
         let keys: [[UInt8]]
         let hasStatus: Bool
         let isSetUp: Bool
@@ -170,8 +172,9 @@ extension SetRequest.Metadata {
     fileprivate func keys(changedIn content: InstanceContent) -> [[UInt8]] {
         switch self {
         case .unchanged: []
-        case .merged(let entries): entries.filter { Orders.Kind($0) == nil }.map(\.key)
-        case .cleared: content.unpacked.metadata.filter { Orders.Kind($0) == nil }.map(\.key)
+        case .merged(let entries): entries.filter { OperatorActions.Kind($0) == nil }.map(\.key)
+        case .cleared:
+            content.unpacked.metadata.filter { OperatorActions.Kind($0) == nil }.map(\.key)
         }
     }
 }
@@ -181,7 +184,8 @@ extension SetRequest.Change {
     fileprivate var isOwnFailureReport: Bool {
         guard isOwnReport, case .merged(let entries) = metadata else { return false }
         return entries.contains {
-            Orders.Kind($0) == .override && !$0.value.isEmpty && !$0.value.elementsEqual("UP".utf8)
+            OperatorActions.Kind($0) == .override && !$0.value.isEmpty
+                && !$0.value.elementsEqual("UP".utf8)
         }
     }
 

@@ -26,7 +26,7 @@ extension Node {
             return step.respond(to: id, rejection)
         }
         if !registration.replaces.isEmpty || !registration.follows.isEmpty {
-            inheritOrders(for: registration, in: &step)
+            inheritActions(for: registration, in: &step)
         }
         var keys = [registration.key]
         for replaced in registration.replaces where replaced != registration.key {
@@ -40,12 +40,12 @@ extension Node {
         if registration.basis != nil { followAction(registration.key, at: step.now) }
     }
 
-    private mutating func inheritOrders(for registration: Registration, in step: inout Step) {
+    private mutating func inheritActions(for registration: Registration, in step: inout Step) {
         for key in registration.replaces + registration.follows where key != registration.key {
             guard let old = registry.find(key), let new = registry.find(registration.key) else {
                 continue
             }
-            handOverOrders(from: old, to: new, with: registration, in: &step)
+            handOverActions(from: old, to: new, with: registration, in: &step)
         }
     }
 
@@ -59,11 +59,11 @@ extension Node {
         let old = stored.map { registry[$0] }
         if let expected = registration.basis, expected != old?.version { return .changedMeanwhile }
         let mayDeclare = registration.content.hasReservedKey && settings.isHealthAware
-        var orders = orderLog(of: key, stored, at: step.now)
+        var actions = actionLog(of: key, stored, at: step.now)
         var cancelled = removals.cancelVersion(of: key, at: step.now)
         if mayDeclare, let byID = cancelByID(of: key, registration.content, at: step.now) {
             cancelled = max(cancelled ?? .min, byID.version)
-            if stored == nil { orders.merge(OrderLog(cancelled: byID.version)) }
+            if stored == nil { actions.merge(ActionLog(cancelled: byID.version)) }
         }
         // An instance that was evicted here may still be held by a peer.
         let version = step.nextVersion(
@@ -78,8 +78,8 @@ extension Node {
         }
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
         if registration.basis != nil, let stored { amend(stored, with: &state) }
-        let hasOrders = mayDeclare || (!orders.isEmpty && settings.isHealthAware)
-        if hasOrders, !keepOrders(orders, in: &state, of: registration, version: version) {
+        let hasActions = mayDeclare || (!actions.isEmpty && settings.isHealthAware)
+        if hasActions, !keepActions(actions, in: &state, of: registration, version: version) {
             return .refused(.invalid, "the metadata leaves no room for a maintenance or override")
         }
         // Scripts and importers repeat the registrations of permanent instances at any time.
@@ -89,7 +89,7 @@ extension Node {
             state.servingSince = step.wall
         }
         let spec =
-            hasOrders ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
+            hasActions ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
         let passed = mayDeclare ? stored.map { checks.entries.passedChecks(of: $0) } ?? [] : []
         var record = Record(key: key, version: version, kind: .instance(state), origin: own.origin)
         if registration.keepsExpiredTTL, let stored,
@@ -146,7 +146,7 @@ extension Node {
         let changed = before.filter { !after.contains($0) } + after.filter { !before.contains($0) }
         var amendment = registry.amendments[slot] ?? Amendment(registerVersion: old.version)
         amendment.add(
-            keys: changed.filter { Orders.Kind($0) == nil }.map(\.key),
+            keys: changed.filter { OperatorActions.Kind($0) == nil }.map(\.key),
             hasStatus: state.clientStatus != old.clientStatus)
         (state.registered, state.amendment) = (old.registered, amendment)
     }

@@ -31,7 +31,7 @@ extension Step {
 
     /// What a Consul client reports of a TTL check is a change of health, or only a note.
     private mutating func recordWrite(_ write: Record, from old: Instance, to new: Instance) {
-        let (before, after, reports) = (old.content, new.content, Orders.reportsKey)
+        let (before, after, reports) = (old.content, new.content, OperatorActions.reportsKey)
         guard before.value(for: reports) != after.value(for: reports),
             before.removing(reports) == after.removing(reports)
         else {

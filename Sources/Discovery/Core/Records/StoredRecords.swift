@@ -6,7 +6,7 @@ struct StoredRecords: Sendable {
     let slots: [Registry.Entry]
     let origins: Origins
     let amendments: [Slot: Amendment]
-    let orderVersions: [Slot: OrderVersions]
+    let actionVersions: [Slot: ActionVersions]
     let rules: RuleTable
     let heartbeats: Heartbeats
     let checks: CheckTable
@@ -19,7 +19,7 @@ struct StoredRecords: Sendable {
         _ openPorts: OpenPorts, _ removals: Removals
     ) {
         (slots, origins, rules) = (registry.slots, registry.origins, registry.traffic.rules)
-        (amendments, orderVersions) = (registry.amendments, registry.orderVersions)
+        (amendments, actionVersions) = (registry.amendments, registry.actionVersions)
         (self.heartbeats, self.checks) = (heartbeats, checks)
         (self.openPorts, self.removals) = (openPorts, removals)
     }
@@ -31,10 +31,10 @@ struct StoredRecords: Sendable {
         var state = Record.State(projecting: instance, hasOtherUp: hasOtherUp)
         checks.entry(of: slot)?.complete(&state, at: now)
         state.amendment = amendments.isEmpty ? nil : amendments[slot]
-        state.orderVersions = OrderVersions()
-        if !orderVersions.isEmpty, let versions = orderVersions[slot] {
-            state.orderVersions = versions
-            state.orderVersions?.isClientWaiting = instance.orders.isClientWaiting
+        state.actionVersions = ActionVersions()
+        if !actionVersions.isEmpty, let versions = actionVersions[slot] {
+            state.actionVersions = versions
+            state.actionVersions?.isClientWaiting = instance.actions.isClientWaiting
         }
         state.openPort = openPorts[slot]
         state.heartbeatAges = heartbeats.checkAges(of: slot, at: now)

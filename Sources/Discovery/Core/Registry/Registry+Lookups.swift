@@ -1,8 +1,10 @@
 /// Finds instances by names that have no zone, and their orders.
 extension Registry {
-    func orderLog(of slot: Slot) -> OrderLog {
-        guard !orderVersions.isEmpty, let versions = orderVersions[slot] else { return OrderLog() }
-        return OrderLog(self[slot].orders, versions)
+    func actionLog(of slot: Slot) -> ActionLog {
+        guard !actionVersions.isEmpty, let versions = actionVersions[slot] else {
+            return ActionLog()
+        }
+        return ActionLog(self[slot].actions, versions)
     }
 
     /// The instance with this hostname, in whatever zone.

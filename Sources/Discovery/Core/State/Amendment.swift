@@ -42,11 +42,11 @@ extension Record {
         let others = state.content.unpacked.metadata.filter { !amendment.keys.contains($0.key) }
         let content = state.content.merging(others + entries, keepsOld: false)?
             .followingVersion(after: state.content)
-        var orders = OrderLog(state, version: held.version, known: OrderLog())
-        orders.merge(OrderLog(amended, version: version, known: orders))
+        var actions = ActionLog(state, version: held.version, known: ActionLog())
+        actions.merge(ActionLog(amended, version: version, known: actions))
         let status = amendment.hasStatus ? amended.clientStatus : state.clientStatus
         state.content = settings.withinLimit(content) ?? state.content
-        _ = state.setOrders(orders, clientStatus: status, settings)
+        _ = state.setActions(actions, clientStatus: status, settings)
         merged.add(keys: amendment.keys, hasStatus: amendment.hasStatus)
         state.amendment = merged
         return Record(

@@ -80,10 +80,13 @@ package struct Availability: Equatable, Sendable {
     /// A fault that keeps nothing out.
     package private(set) var warning: Health?
 
-    package init(_ status: InstanceStatus, _ conditions: Conditions, _ orders: Orders = Orders()) {
-        if orders.clientStatus(of: status) == .waiting { causes.append(.client) }
-        if orders.maintenance != nil { causes.append(.maintenance) }
-        if orders.isOverriddenOut { causes.append(.override) }
+    package init(
+        _ status: InstanceStatus, _ conditions: Conditions,
+        _ actions: OperatorActions = OperatorActions()
+    ) {
+        if actions.clientStatus(of: status) == .waiting { causes.append(.client) }
+        if actions.maintenance != nil { causes.append(.maintenance) }
+        if actions.isOverriddenOut { causes.append(.override) }
         if let crash = conditions.crash { causes.append(.crash(crash)) }
         if let check = conditions.check, check.state == .critical { causes.append(.check(check)) }
         if conditions.isDrained { causes.append(.drain) }

@@ -6,8 +6,8 @@ extension Instance {
         if clientStatus != new.clientStatus {
             parts.append(new.clientStatus == .up ? "status: up" : "status: waiting")
         }
-        let ordered = Orders.Kind.allCases.filter { orders[$0] != new.orders[$0] }
-        parts += ordered.map { "\($0) \(new.orders[$0] == nil ? "ends" : "begins")" }
+        let ordered = OperatorActions.Kind.allCases.filter { actions[$0] != new.actions[$0] }
+        parts += ordered.map { "\($0) \(new.actions[$0] == nil ? "ends" : "begins")" }
         if content != new.content {
             let (before, after) = (content.unpacked, new.content.unpacked)
             if before.version != after.version {

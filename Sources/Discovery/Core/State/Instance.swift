@@ -71,7 +71,7 @@ package final class Instance: Sendable {
             return
         }
         details = Details(draft)
-        status = Availability(draft.spec.status, draft.conditions, draft.spec.orders).status
+        status = Availability(draft.spec.status, draft.conditions, draft.spec.actions).status
         let health = draft.spec.status == .up ? draft.conditions.health : nil
         shown = [health?.mark, draft.projection.annotation].reduce(draft.spec.content) {
             content, entry in
@@ -117,9 +117,9 @@ package final class Instance: Sendable {
     package var content: InstanceContent { details?.spec.content ?? shown }
     package var declared: Declarations { details?.spec.declared ?? Declarations() }
     package var conditions: Conditions { details?.conditions ?? Conditions() }
-    package var availability: Availability { Availability(ownStatus, conditions, orders) }
-    package var orders: Orders { details?.spec.orders ?? Orders() }
-    package var clientStatus: InstanceStatus { orders.clientStatus(of: ownStatus) }
+    package var availability: Availability { Availability(ownStatus, conditions, actions) }
+    package var actions: OperatorActions { details?.spec.actions ?? OperatorActions() }
+    package var clientStatus: InstanceStatus { actions.clientStatus(of: ownStatus) }
     var projection: Projection { details?.projection ?? Projection() }
 
     package var isDrained: Bool { details?.conditions.isDrained == true }

@@ -12,7 +12,7 @@ struct InstanceSpec {
     /// Indirect, so that the spec of a plain instance is cheap to copy.
     private enum Declared {
         case nothing
-        indirect case parsed(Declarations, Orders)
+        indirect case parsed(Declarations, OperatorActions)
     }
 
     let content: InstanceContent
@@ -25,10 +25,11 @@ struct InstanceSpec {
         (self.content, self.status, parsed) = (content, status, .nothing)
     }
 
-    init(reading content: InstanceContent, _ status: InstanceStatus, _ versions: OrderVersions?) {
+    init(reading content: InstanceContent, _ status: InstanceStatus, _ versions: ActionVersions?) {
         (self.content, self.status) = (content, status)
-        let (declared, orders) = (Declarations(content), Orders(content, versions))
-        parsed = declared == Declarations() && orders.isEmpty ? .nothing : .parsed(declared, orders)
+        let (declared, actions) = (Declarations(content), OperatorActions(content, versions))
+        parsed =
+            declared == Declarations() && actions.isEmpty ? .nothing : .parsed(declared, actions)
     }
 
     @inline(__always)
@@ -38,7 +39,9 @@ struct InstanceSpec {
         if case .parsed(let declared, _) = parsed { declared } else { Declarations() }
     }
 
-    var orders: Orders { if case .parsed(_, let orders) = parsed { orders } else { Orders() } }
+    var actions: OperatorActions {
+        if case .parsed(_, let actions) = parsed { actions } else { OperatorActions() }
+    }
 }
 
 extension NodeSettings {
@@ -47,6 +50,6 @@ extension NodeSettings {
         guard state.content.hasReservedKey, isHealthAware, !key.isOfNode else {
             return InstanceSpec(state.content, state.status)
         }
-        return InstanceSpec(reading: state.content, state.status, state.orderVersions)
+        return InstanceSpec(reading: state.content, state.status, state.actionVersions)
     }
 }

@@ -42,7 +42,7 @@ package struct Record: Equatable, Sendable {
         package var openPort: OpenPort?
         package var amendment: Amendment?
         /// Nil if the record has come through a node that keeps none.
-        package var orderVersions: OrderVersions?
+        package var actionVersions: ActionVersions?
         /// For an instance whose TTL checks are renewed one by one: how long ago each check was.
         /// `Record.age` is then the age of the last heartbeat for all of them.
         package var heartbeatAges: [TimeSpan] = []

@@ -72,7 +72,7 @@ extension Node {
             draft.conditions.liveness == .failing && draft.conditions.health?.state == .critical
         guard hasStarted || fails || draft.conditions.awaitsTraffic else { return }
         let isOut =
-            Availability(draft.spec.status, draft.conditions, draft.spec.orders).status != .up
+            Availability(draft.spec.status, draft.conditions, draft.spec.actions).status != .up
         guard exchange(&draft.conditions.awaitsTraffic, with: isOut), !isOut else { return }
         let time = min(time(of: change, to: slot) ?? step.wall, step.wall)
         draft.servingSince = max(draft.servingSince, time)

@@ -94,7 +94,7 @@ struct ConsulAgent {
             // To Consul a maintenance is one of the checks.
             registration.endsMaintenance =
                 replacesChecks
-                && (former + found.elsewhere).contains { $0.orders.maintenance != nil }
+                && (former + found.elsewhere).contains { $0.actions.maintenance != nil }
             return .operation(.register(registration))
         }
         guard let warning = ConsulChecks.warning(about: service.checks) else { return decoded }
@@ -132,7 +132,7 @@ struct ConsulAgent {
         throws(Rejection) -> Decoded
     {
         try find(.service(id), orElse: Self.missed(status, Self.unknown(service: id))) {
-            instance, _ in .order(.maintenance, reason, for: instance)
+            instance, _ in .operatorAction(.maintenance, reason, for: instance)
         }
     }
 

@@ -12,7 +12,7 @@ struct ConsulChecks {
 
     private static let checksKey = API.Check.consulKey
     static let fixedKey = MachineRecords.fixedChecksKey
-    static let reportsKey = Orders.reportsKey
+    static let reportsKey = OperatorActions.reportsKey
     /// Consul removes nothing sooner.
     private static let removalMillisecondsMin = 60_000
     /// In Consul a dead host's services end with its agent. Here nothing else would remove them.

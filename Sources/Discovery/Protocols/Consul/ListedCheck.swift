@@ -100,7 +100,7 @@ struct ListedCheck {
                 id: $0.id, name: $0.name, state: ConsulCheck.state(named: $0.status) ?? .critical,
                 notes: $0.notes, output: $0.output, isOfMachine: $0.isOfMachine == true)
         }
-        if let reason = instance.orders.maintenance {
+        if let reason = instance.actions.maintenance {
             checks.append(
                 ListedCheck(
                     id: serviceMaintenancePrefix + id, name: "Service Maintenance Mode",

@@ -32,7 +32,7 @@ struct AppList {
         self.inspection = inspection
         self.view = view
         splitApps = Set(
-            inspection.orders.entries.compactMap { $0.rule.split == nil ? nil : $0.subject.app })
+            inspection.rules.entries.compactMap { $0.rule.split == nil ? nil : $0.subject.app })
         var conditions = Self.conditions(of: inspection.facts.apps, env: query.env)
         rows = view.apps.map { app in
             let isDegraded = app.count(of: .failing) + app.count(of: .unreachable) > 0

@@ -121,7 +121,7 @@ struct DashboardPages {
             "traffic": shares.byZone,
             "subsets": shares.bySubset(
                 of: all.map(\.instance),
-                inspection.orders.entries.lazy.compactMap(\.rule.split).first),
+                inspection.rules.entries.lazy.compactMap(\.rule.split).first),
             "events": events(of: key, countMax: 20), "steering": steering,
         ]
     }

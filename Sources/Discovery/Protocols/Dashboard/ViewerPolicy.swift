@@ -53,8 +53,8 @@ struct ViewerPolicy {
     /// The rules about many apps have counts that cover denied apps, unless one app is inspected.
     func rules(countMax: Int) -> API.Rules {
         inspection.showsAllApps || inspection.inspected != nil
-            ? API.Rules(inspection.orders, countMax: countMax)
-            : API.Rules(inspection.orders, of: inspection.facts.isReadable, countMax: countMax)
+            ? API.Rules(inspection.rules, countMax: countMax)
+            : API.Rules(inspection.rules, of: inspection.facts.isReadable, countMax: countMax)
     }
 
     var drains: [DrainEntry] {

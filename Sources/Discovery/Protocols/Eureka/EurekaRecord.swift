@@ -32,7 +32,7 @@ enum EurekaStatus: String, Codable, CaseIterable {
     var native: InstanceStatus { self == .up ? .up : .waiting }
 
     static func override(of instance: Instance) -> EurekaStatus? {
-        instance.orders.override.flatMap {
+        instance.actions.override.flatMap {
             EurekaStatus(rawValue: String(decoding: $0, as: UTF8.self))
         }
     }
@@ -76,7 +76,7 @@ struct EurekaRecord: Codable {
 
     static let key = Instance.eurekaKey
     /// Heartbeats and counts read these two, so they are outside the JSON.
-    static let statusKey = Orders.clientStatusKey
+    static let statusKey = OperatorActions.clientStatusKey
     static let dirtyKey = "discovery.eureka.dirty"
     static let textKeys = [
         "appGroupName", "asgName", "homePageUrl", "statusPageUrl", "healthCheckUrl",

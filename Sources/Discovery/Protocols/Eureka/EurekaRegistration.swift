@@ -129,11 +129,11 @@ struct EurekaRegistration {
         -> InstanceContent
     {
         let parts = try parts(caller: caller)
-        let ownOverride = old?.content.hasOwnOverride == true ? old?.orders.override : nil
+        let ownOverride = old?.content.hasOwnOverride == true ? old?.actions.override : nil
         let own: [InstanceContent.Entry] = [
             .init(Declarations.leaseKey, "\(leaseSeconds)s"),
-            Orders.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
-            .init(key: Array(Orders.ownOverrideKey.utf8), value: ownOverride ?? []),
+            OperatorActions.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
+            .init(key: Array(OperatorActions.ownOverrideKey.utf8), value: ownOverride ?? []),
         ]
         return try context.content(
             region: Array(context.node.region.utf8), version: parts.version, addrs: parts.addrs,

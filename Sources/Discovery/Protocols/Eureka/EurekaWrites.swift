@@ -104,7 +104,7 @@ struct EurekaWrites {
             else {
                 return Self.overriding(instance, with: nil)
             }
-            var entries = [Orders.Kind.override.entry(nil)]
+            var entries = [OperatorActions.Kind.override.entry(nil)]
             if instance.isEurekas, value != EurekaStatus.own(of: instance) {
                 entries.append(.init(EurekaRecord.statusKey, value == .up ? "" : value.rawValue))
             }
@@ -142,9 +142,14 @@ struct EurekaWrites {
     ) -> Decoded {
         let own = instance.isEurekas ? EurekaStatus.own(of: instance).native : nil
         let status = override == .up ? .up : own
-        var entries = [Orders.Kind.override.entry(override.map { Array($0.rawValue.utf8) })]
-        if isOwn && override != nil || instance.content.text(for: Orders.ownOverrideKey) != nil {
-            entries.append(.init(Orders.ownOverrideKey, isOwn ? override?.rawValue ?? "" : ""))
+        var entries = [
+            OperatorActions.Kind.override.entry(override.map { Array($0.rawValue.utf8) })
+        ]
+        if isOwn && override != nil
+            || instance.content.text(for: OperatorActions.ownOverrideKey) != nil
+        {
+            entries.append(
+                .init(OperatorActions.ownOverrideKey, isOwn ? override?.rawValue ?? "" : ""))
         }
         var change = SetRequest.Change(
             key: instance.key, status: status == instance.clientStatus ? nil : status,

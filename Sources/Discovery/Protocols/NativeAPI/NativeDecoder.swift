@@ -115,7 +115,7 @@ extension Route {
         case .drains: .drains
         case .why: .why
         case .schedule, .evacuate, .split, .splitUpdate, .warmUp: .steer
-        case .orders: .orders
+        case .rules: .rules
         case .events: .events
         case .consumers: .consumers
         case .status: .status

@@ -63,7 +63,7 @@ struct AuditLine {
     private static func line(_ request: TrafficRequest, _ caller: Caller) -> AuditLine {
         var fields = request.rule.fields(about: request.subject)
         if request.change != .replacement { fields["update"] = "true" }
-        return AuditLine(request.rule.isEnd ? "end of an order" : "order", fields, .orders, caller)
+        return AuditLine(request.rule.isEnd ? "end of an order" : "order", fields, .rules, caller)
     }
 
     private static func text(_ bytes: some Collection<UInt8>) -> String {

@@ -15,7 +15,7 @@ final class AuditLog: Sendable {
         case sets
         case moreHosts = "lines with further hosts of sets"
         case drains
-        case orders = "traffic orders"
+        case rules = "traffic orders"
     }
 
     let refusedSenders = RefusedSenders()

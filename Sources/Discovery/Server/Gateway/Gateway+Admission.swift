@@ -186,7 +186,7 @@ extension Gateway {
         let author = caller?.identity(using: entry.route.protocolName)
         operation.attribute(
             to: author ?? identity(of: request, entry),
-            name: caller?.operatorName ?? (policy.room == .orders ? caller?.team : nil))
+            name: caller?.operatorName ?? (policy.room == .rules ? caller?.team : nil))
     }
 
     /// Takes a place in the operation's waiting room, and the memory of a wait.

@@ -28,7 +28,7 @@ struct Policy: Equatable {
     enum RateClass { case free, limited }
 
     /// The queue in which the node lets the operation wait; see `WaitingRooms`.
-    enum Room { case sets, comparisons, questions, inspections, statuses, orders, eventReaders }
+    enum Room { case sets, comparisons, questions, inspections, statuses, rules, eventReaders }
 
     enum Access {
         case read
@@ -57,8 +57,8 @@ struct Policy: Equatable {
             case .cancel: Policy(.writeApps, .free, .write)
             case .set: Policy(.writeApps, .limited, .write, room: .sets, isAudited: true)
             case .drain: Policy(.drain, .limited, .write, isAudited: true)
-            case .steer: Policy(.drain, .limited, .write, room: .orders, isAudited: true)
-            case .orders: Policy(.readAll, .limited, .read)
+            case .steer: Policy(.drain, .limited, .write, room: .rules, isAudited: true)
+            case .rules: Policy(.readAll, .limited, .read)
             case .examine: Policy(.readApps, .limited, .read)
             case .query: Policy(.readApps, .limited, .read)
             case .nodes: Policy(.nothing, .free, .read)
@@ -81,7 +81,7 @@ struct Policy: Equatable {
         case .set(let setting): if !setting.sender.isClient { right = .node }
         case .query(let query): right = Right(query)
         case .exchange(let exchange, _): room = Room(exchange)
-        case .orders(let app): if app != nil { right = .readApps }
+        case .rules(let app): if app != nil { right = .readApps }
         case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect, .status,
             .examine:
             break

@@ -74,7 +74,7 @@ struct WaitingRooms: Sendable {
     private let inspections = WaitingRoom(for: "inspections", size: 64)
     /// Apart from the inspections, so that the open dashboards of a company do not crowd it out.
     private let statuses = WaitingRoom(for: "status requests", size: 64)
-    private let orders = WaitingRoom(for: "traffic rules")
+    private let rules = WaitingRoom(for: "traffic rules")
     private let eventReaders = WaitingRoom(for: "readers of events")
 
     subscript(room: Policy.Room) -> WaitingRoom {
@@ -84,7 +84,7 @@ struct WaitingRooms: Sendable {
         case .questions: questions
         case .inspections: inspections
         case .statuses: statuses
-        case .orders: orders
+        case .rules: rules
         case .eventReaders: eventReaders
         }
     }

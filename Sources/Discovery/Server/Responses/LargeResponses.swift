@@ -87,7 +87,7 @@ final class LargeResponses: Sendable {
         case .renewed, .senderIsOlder, .senderIsNewer, .nodes: smallApps
         case .done, .notFound, .unchanged, .refused: smallApps
         case .exchanged: peers
-        case .status, .drains, .drained, .orders, .steered, .events, .feed, .examined: reports
+        case .status, .drains, .drained, .rules, .steered, .events, .feed, .examined: reports
         case .everything: everything
         case .inspection, .consumers: inspections
         case .catalog: catalogs

@@ -28,7 +28,7 @@ extension Outcome {
             before.content.packed.count + after.content.packed.count
         case .drains(let drains): drains.count * Self.drainBytes
         case .feed(let page): page.events.count * Self.drainBytes
-        case .orders(let listing): listing.count * Self.drainBytes
+        case .rules(let listing): listing.count * Self.drainBytes
         case .status(let facts):
             (facts.rules.count + facts.apps.apps.count + facts.entries.count) * Self.drainBytes
         case .steered(let report):

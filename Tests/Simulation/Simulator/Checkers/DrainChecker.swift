@@ -6,7 +6,7 @@ import DiscoveryCore
 final class DrainChecker: Checker {
     let name = "drains"
 
-    private struct Order {
+    private struct OperatorAction {
         /// How many orders for the instance there were.
         var count = 0
         /// Whether the drain lasts longer than the world.
@@ -26,7 +26,7 @@ final class DrainChecker: Checker {
         var unanswered: Int
     }
 
-    private var orders: [InstanceKey: Order] = [:]
+    private var actions: [InstanceKey: OperatorAction] = [:]
     private var last: [InstanceKey: Action] = [:]
     /// The action that a node is about to accept or to refuse.
     private var asked: (key: InstanceKey, time: TimeSpan, length: TimeSpan)?
@@ -34,8 +34,8 @@ final class DrainChecker: Checker {
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
         case .ordered(let key, let length):
-            orders[key, default: Order()].count += 1
-            orders[key]?.isLasting = length == TimeSpan.hour
+            actions[key, default: OperatorAction()].count += 1
+            actions[key]?.isLasting = length == TimeSpan.hour
             asked = (key, world.now, length ?? .zero)
         case .noted(_, .ruleChanged(.drain(let key), let drain)):
             guard let asked, asked == (key, world.now, drain.length) else { break }
@@ -47,10 +47,10 @@ final class DrainChecker: Checker {
             last[report.key]?.unanswered -= 1
             let isLast = last[report.key]?.unanswered == 0
             last[report.key]?.isSafe = isLast && report.isStored != false
-            orders[report.key]?.heldBy = world.hosts
+            actions[report.key]?.heldBy = world.hosts
                 .filter { drains(of: $0, world)[report.key] != nil }
                 .map { ($0.index, $0.incarnation) }
-            orders[report.key]?.isStored = report.isStored == true
+            actions[report.key]?.isStored = report.isStored == true
         case .mustHaveConverged: return judge(world) ?? lostAction(world)
         default: break
         }
@@ -101,10 +101,10 @@ final class DrainChecker: Checker {
         }
         for provider in world.providers where known[provider.key] == nil {
             // Only the first order is sure to have been the last one: the clocks differ.
-            guard let order = orders[provider.key], order.count == 1, order.isLasting,
-                let holder = order.heldBy.first(where: { holder in
+            guard let action = actions[provider.key], action.count == 1, action.isLasting,
+                let holder = action.heldBy.first(where: { holder in
                     let host = world.hosts[holder.host]
-                    return order.isStored
+                    return action.isStored
                         || host.isRunning && host.incarnation == holder.incarnation
                 })
             else { continue }

@@ -51,13 +51,13 @@ final class TrafficChecker: Checker {
         case .stepped(let host) where !judged.contains(host.index):
             return misjudged(at: host, world)
         case .mustHaveConverged where !world.dropsTrafficRules:
-            return disagreement(world) ?? lostOrder(world) ?? untoldGoNode(world)
+            return disagreement(world) ?? lostRule(world) ?? untoldGoNode(world)
         default: break
         }
         return nil
     }
 
-    private func orders(at host: Host, _ world: World) -> [TrafficEntry] {
+    private func rules(at host: Host, _ world: World) -> [TrafficEntry] {
         host.own?.read { $0.trafficRules(at: host.clock.moment(at: world.now)).entries } ?? []
     }
 
@@ -65,7 +65,7 @@ final class TrafficChecker: Checker {
         guard !last.isEmpty, let own = host.own else { return nil }
         let isSettled = own.read { $0.isTrafficSettled }
         if isSettled { judged.insert(host.index) }
-        let entries = orders(at: host, world)
+        let entries = rules(at: host, world)
         for app in (0..<world.options.apps).map(Names.app) {
             let all = own.read { $0.held(app) }?.instances ?? []
             let able = all.filter {
@@ -97,17 +97,17 @@ final class TrafficChecker: Checker {
 
     private func disagreement(_ world: World) -> String? {
         let own = world.hosts.filter { $0.own != nil }
-        let all = own.map { host in orders(at: host, world).map(\.rule) }
+        let all = own.map { host in rules(at: host, world).map(\.rule) }
         return all.firstIndex { $0 != all[0] }.map {
             "\(own[0].name) and \(own[$0].name) have different orders in force"
         }
     }
 
-    private func lostOrder(_ world: World) -> String? {
+    private func lostRule(_ world: World) -> String? {
         let options = world.options
         guard options.isGuaranteed, options.faults.isDisjoint(with: NewestWriteChecker.reordering)
         else { return nil }
-        let held = orders(at: world.hosts[0], world)
+        let held = rules(at: world.hosts[0], world)
         let lost = last.filter { subject, given in
             let reason = held.first { $0.subject == subject }?.rule.reason
             if !given.isSafe || reason == given.order.reason { return false }

@@ -31,7 +31,7 @@ enum Migrant {
 
 extension World {
     func carryOut(_ action: Migrant.Action, at host: Host) {
-        guard takesOrders(host) else { return }
+        guard takesActions(host) else { return }
         trace.add(now, host.name, "ordered", "\(action) \(Names.text(Migrant.key))")
         lastChange = now
         var batch = Batch()

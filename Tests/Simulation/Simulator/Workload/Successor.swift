@@ -23,15 +23,16 @@ enum Successor {
     }
 
     fileprivate static var operatorOverride: Operation {
-        let entries = SetRequest.Metadata.merged([Orders.Kind.override.entry(outOfService)])
+        let entries = SetRequest.Metadata.merged([OperatorActions.Kind.override.entry(outOfService)]
+        )
         return .set(SetRequest(changes: [.init(key: overridden, status: nil, metadata: entries)]))
     }
 
     fileprivate static func ownOverride(of key: InstanceKey) -> Operation {
         let down = Array("DOWN".utf8)
         let entries = [
-            Orders.Kind.override.entry(down),
-            .init(key: Array(Orders.ownOverrideKey.utf8), value: down),
+            OperatorActions.Kind.override.entry(down),
+            .init(key: Array(OperatorActions.ownOverrideKey.utf8), value: down),
         ]
         var change = SetRequest.Change(key: key, status: nil, metadata: .merged(entries))
         change.isOwnReport = true
@@ -42,7 +43,7 @@ enum Successor {
 extension World {
     func carryOut(_ action: Successor.Action, at host: Host) {
         let key = [.takeOut, .reportDown].contains(action) ? Successor.overridden : Successor.key
-        guard takesOrders(host), (instance(key, on: host) != nil) == (action == .reportDown) else {
+        guard takesActions(host), (instance(key, on: host) != nil) == (action == .reportDown) else {
             return
         }
         trace.add(now, host.name, "ordered", "\(action) \(Names.text(key))")

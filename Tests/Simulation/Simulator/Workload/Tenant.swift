@@ -95,14 +95,14 @@ struct Tenant {
 }
 
 extension World {
-    func takesOrders(_ host: Host) -> Bool {
+    func takesActions(_ host: Host) -> Bool {
         host.own != nil && host.isListening && !host.isPaused && !host.isStopping && hasChecks
             && options.goNodes.isEmpty && !options.faults.contains(.releases)
     }
 
     /// Does what a protocol would: looks the name up, and sends the write that follows.
     func carryOut(_ action: Tenant.Action, of tenant: Tenant, at host: Host) {
-        guard let own = host.own, takesOrders(host) else { return }
+        guard let own = host.own, takesActions(host) else { return }
         let (query, key) = (tenant.query(for: action), tenant.key)
         let lookup: Lookup =
             switch action {
@@ -158,10 +158,10 @@ extension World {
             var registration = Registration(key: held.key, content: content, status: .up)
             registration.basis = held.version
             return .register(registration)
-        case .beginMaintenance: return set(Orders.Kind.maintenance.entry(mark))
-        case .endMaintenance: return set(Orders.Kind.maintenance.entry(nil))
-        case .beginOverride: return set(Orders.Kind.override.entry(mark))
-        case .endOverride: return set(Orders.Kind.override.entry(nil))
+        case .beginMaintenance: return set(OperatorActions.Kind.maintenance.entry(mark))
+        case .endMaintenance: return set(OperatorActions.Kind.maintenance.entry(nil))
+        case .beginOverride: return set(OperatorActions.Kind.override.entry(mark))
+        case .endOverride: return set(OperatorActions.Kind.override.entry(nil))
         case .beginMachineMaintenance:
             return .register(
                 Registration(key: tenant.recordKey, content: tenant.record, status: .waiting))

@@ -60,7 +60,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// A firewall drops the calls of one node to another, but not those in the other direction.
     case firewalls
     /// Machines share the ID of a service, deregister it, and give it orders. No fault either.
-    case orders
+    case actions
     /// Operators give traffic rules of every kind. No fault either.
     case traffic
     /// A rack or a zone loses its power, or most machines of an app are switched off.
@@ -108,7 +108,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// Kinds that are drawn together, each with the same chance. The others have a stream of their
     /// own, so that they do not change what else a seed draws.
     static let drawnTogether = allCases.filter {
-        ![.startupProtection, .schedules, .releases, .orders, .traffic, .slowLinks].contains($0)
+        ![.startupProtection, .schedules, .releases, .actions, .traffic, .slowLinks].contains($0)
             && ![.oldStores, .lostStores, .mirrors].contains($0) && !once.contains($0)
             && !asked.contains($0) && !ofHealth.contains($0)
     }

@@ -122,7 +122,7 @@ struct FaultPlan {
                 add(time, .drain(isEnded ? host : other, provider: provider, length: TimeSpan.hour))
             }
             if isEnded { add(last, .drain(other, provider: provider, length: nil)) }
-        case .orders: drawOrders(&random)
+        case .actions: drawActions(&random)
         case .mirrors:
             for action in Migrant.Action.allCases {
                 let host = Int(random.next() % UInt64(hosts.count))
@@ -170,7 +170,7 @@ struct FaultPlan {
     }
 
     /// A machine registers in its own zone, and sends all else to any node.
-    private mutating func drawOrders(_ random: inout SplitMix64) {
+    private mutating func drawActions(_ random: inout SplitMix64) {
         for _ in 0..<20 {
             let tenant = random.number(0...Tenant.count - 1)
             let action = Tenant.Action.drawn[random.number(0...Tenant.Action.drawn.count - 1)]

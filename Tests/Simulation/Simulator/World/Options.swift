@@ -90,10 +90,10 @@ package struct Options: Sendable {
         if !goNodes.isEmpty { faults.remove(.fewSeeds) }
         drawLater()
         drawHealth()
-        var orders = SplitMix64(seed: seed, stream: 11)
-        if faults.contains(.checks), orders.chance(600) { faults.insert(.orders) }
-        if faults.contains(.orders), orders.chance(300) { faults.insert(.successors) }
-        if faults.contains(.orders), orders.chance(400) { faults.insert(.mirrors) }
+        var actions = SplitMix64(seed: seed, stream: 11)
+        if faults.contains(.checks), actions.chance(600) { faults.insert(.actions) }
+        if faults.contains(.actions), actions.chance(300) { faults.insert(.successors) }
+        if faults.contains(.actions), actions.chance(400) { faults.insert(.mirrors) }
         // Mostly where the checkers know already that an instance may be out against its client.
         var traffic = SplitMix64(seed: seed, stream: 12)
         let chance = faults.isDisjoint(with: [.checks, .drains]) ? 80 : 300
@@ -196,7 +196,7 @@ package struct Options: Sendable {
     /// few other faults, because the guarantee is judged once the network has been calm.
     private mutating func addOutages(_ random: inout SplitMix64) {
         if random.chance(700) {
-            faults.formIntersection([.checks, .drains, .orders, .schedules, .drift])
+            faults.formIntersection([.checks, .drains, .actions, .schedules, .drift])
             (goNodes, ceiling) = ([], TimeSpan.hour)
         }
         faults.formUnion([.outages, .kills, .stores])

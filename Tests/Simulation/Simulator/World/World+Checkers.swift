@@ -49,7 +49,7 @@ extension World {
         if options.faults.contains(.brokenNode) { checkers.append(BrokenNodeChecker(facts)) }
         if options.faults.isDisjoint(with: NewestWriteChecker.reordering) {
             checkers.append(NewestWriteChecker())
-            if options.faults.contains(.orders) { checkers.append(OrderChecker()) }
+            if options.faults.contains(.actions) { checkers.append(ActionChecker()) }
         }
         return checkers
     }

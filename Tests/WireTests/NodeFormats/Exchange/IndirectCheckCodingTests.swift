@@ -102,8 +102,8 @@ import Testing
         health.setResults([.passing, CheckResult(.critical, health.reason)])
         (state.health, state.heartbeatAges) = (health, [0, 7])
         for version: RecordVersion in [0, 5] {
-            state.orderVersions = OrderVersions(all: version)
-            state.orderVersions?.isClientWaiting = version > 0
+            state.actionVersions = ActionVersions(all: version)
+            state.actionVersions?.isClientWaiting = version > 0
             let record = Record(key: key, version: 3, kind: .instance(state), age: 9)
             let stored = StoredRecord.bytes(of: record, in: .v2)
             #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)

@@ -69,7 +69,7 @@ struct ImportLine {
             let response = try registry.askIfServed(.edit, instance.fields + [("dry_run", "true")])
         else {
             var after = WantedInstance(instance.unmarked(status: nil))
-            for kind in Orders.Kind.allCases {
+            for kind in OperatorActions.Kind.allCases {
                 let kept = String(decoding: kind.entry(nil).key, as: UTF8.self)
                 after.metadata[kept] = before.metadata[kept]
             }

@@ -4,32 +4,34 @@ import DiscoveryCore
 /// they do not know: a misspelt `dry_run` would move traffic.
 extension RequestReader {
     mutating func scheduleRequest() throws(Rejection) -> TrafficRequest {
-        var order = try order(needsEnd: false)
+        var operatorRule = try operatorRule(needsEnd: false)
         let env = array(try fields.required(.env, limits))
         let caller = array(try fields.optional(.callers, limits))
         let hasSpillOver = !fields.first(.spillOver).isEmpty
         if hasSpillOver, !caller.isEmpty || !fields.first(.shares).isEmpty {
             throw Rejection("a spill-over and shares are two traffic rules: give one at a time")
         }
-        if hasSpillOver, !order.isEnd { order.percent = try percent() }
+        if hasSpillOver, !operatorRule.isEnd { operatorRule.percent = try percent() }
         if try strictFlag(.allApps) {
-            guard fields.first(.appid).isEmpty, caller.isEmpty, hasSpillOver || order.isEnd else {
+            guard fields.first(.appid).isEmpty, caller.isEmpty, hasSpillOver || operatorRule.isEnd
+            else {
                 throw Rejection("all_apps goes with spill_over, and without appid and callers")
             }
-            return try request(.envSpillOver(env), order)
+            return try request(.envSpillOver(env), operatorRule)
         }
         let app = try app(in: env)
-        if hasSpillOver { return try request(.spillOver(app), order) }
-        if order.isEnd {
-            return try request(caller.isEmpty ? .schedule(app) : .shares(app, from: caller), order)
+        if hasSpillOver { return try request(.spillOver(app), operatorRule) }
+        if operatorRule.isEnd {
+            return try request(
+                caller.isEmpty ? .schedule(app) : .shares(app, from: caller), operatorRule)
         }
         if caller.isEmpty { throw Rejection("callers and shares, or spill_over, are required") }
-        order.shares = try shares()
-        return try request(.shares(app, from: caller), order)
+        operatorRule.shares = try shares()
+        return try request(.shares(app, from: caller), operatorRule)
     }
 
     func evacuateRequest() throws(Rejection) -> TrafficRequest {
-        let order = try order(needsEnd: true)
+        let operatorRule = try operatorRule(needsEnd: true)
         let zone = array(try fields.optional(.zone, limits))
         let machine = array(try fields.optional(.machine, limits))
         if machine.isEmpty, has(.machine) { throw Rejection("machine is empty") }
@@ -37,14 +39,15 @@ extension RequestReader {
         guard fields.first(.env).isEmpty, fields.first(.appid).isEmpty else {
             throw Rejection("an evacuation concerns all apps of all envs: leave out env and appid")
         }
-        if !order.isEnd, order.reason.isEmpty {
+        if !operatorRule.isEnd, operatorRule.reason.isEmpty {
             throw Rejection("reason is required: say why you evacuate")
         }
-        return try request(machine.isEmpty ? .zone(zone) : .machine(machine, zone: zone), order)
+        return try request(
+            machine.isEmpty ? .zone(zone) : .machine(machine, zone: zone), operatorRule)
     }
 
     /// Nil: all orders are wanted.
-    func orderedApp() throws(Rejection) -> AppKey? {
+    func appOfRules() throws(Rejection) -> AppKey? {
         fields.first(.appid).isEmpty ? nil : try app(in: array(try fields.required(.env, limits)))
     }
 
@@ -55,11 +58,12 @@ extension RequestReader {
         return app
     }
 
-    func request(_ subject: OperatorRule.Subject, _ order: OperatorRule) throws(Rejection)
+    func request(_ subject: OperatorRule.Subject, _ operatorRule: OperatorRule) throws(Rejection)
         -> TrafficRequest
     {
         TrafficRequest(
-            subject, order, isDryRun: try strictFlag(.dryRun), isForced: try strictFlag(.force))
+            subject, operatorRule, isDryRun: try strictFlag(.dryRun),
+            isForced: try strictFlag(.force))
     }
 
     /// A rule without a payload and without an end, or the end of a rule.
@@ -71,7 +75,7 @@ extension RequestReader {
         return OperatorRule(length: length, reason: array(reason))
     }
 
-    private func order(needsEnd: Bool) throws(Rejection) -> OperatorRule {
+    private func operatorRule(needsEnd: Bool) throws(Rejection) -> OperatorRule {
         var rule = try lastingRule()
         if rule.isEnd { return rule }
         if !fields.first(.seconds).isEmpty {

@@ -104,7 +104,7 @@ package struct RequestReader: ~Copyable {
         case .split: return (.steer(try splitRequest()), .plain)
         case .splitUpdate: return (.steer(try splitUpdateRequest()), .plain)
         case .warmUp: return (.steer(try warmUpRequest()), .plain)
-        case .orders: return (.orders(try orderedApp()), .plain)
+        case .rules: return (.rules(try appOfRules()), .plain)
         case .status: return (.status, .plain)
         case .edit: return (try edit(), .plain)
         case .registered: return (.examine(.registered(try requiredApp())), .plain)

@@ -2,7 +2,7 @@
 @usableFromInline
 package enum Route: UInt8, CaseIterable, Sendable {
     case register, renew, cancel, set, fetch, fetchs, fetchAll, poll, polls, balance, nodes,
-        exchange, drain, undrain, drains, why, schedule, evacuate, orders, events, consumers, split,
+        exchange, drain, undrain, drains, why, schedule, evacuate, rules, events, consumers, split,
         warmUp, splitUpdate, status, search, imported, edit, registered, unchecked
 
     /// Writes and exchanges are POST, reads are GET; the other method is answered 405.
@@ -11,7 +11,7 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate,
             .split, .warmUp, .splitUpdate, .edit:
             true
-        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .orders,
+        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .rules,
             .events, .consumers, .status, .search, .imported, .registered, .unchecked:
             false
         }
@@ -38,7 +38,7 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .why: "why"
         case .schedule: "schedule"
         case .evacuate: "evacuate"
-        case .orders: "orders"
+        case .rules: "orders"
         case .events: "events"
         case .consumers: "consumers"
         case .split: "split"
@@ -65,7 +65,7 @@ package enum Route: UInt8, CaseIterable, Sendable {
             5
         // Longer than a node holds a poll, and shorter than any native client waits for one.
         case .poll, .polls, .fetch, .fetchs, .balance, .registered, .unchecked, .imported, .drains,
-            .orders, .why, .consumers, .exchange:
+            .rules, .why, .consumers, .exchange:
             39
         // A held request for events may then wait for the peers.
         case .events, .search: 60
@@ -79,7 +79,7 @@ package enum Route: UInt8, CaseIterable, Sendable {
         case .register, .renew, .cancel, .set, .fetch, .fetchs, .fetchAll, .poll, .polls, .nodes:
             nil
         case .balance, .exchange, .drain, .undrain, .drains, .why: "1.0"
-        case .schedule, .evacuate, .orders, .imported: "1.2"
+        case .schedule, .evacuate, .rules, .imported: "1.2"
         case .events, .consumers, .split, .warmUp: "1.3"
         case .splitUpdate, .status, .search: "1.4"
         case .edit, .registered, .unchecked: "1.5"

@@ -25,7 +25,7 @@ package enum ResponseFormat: Hashable, Sendable {
         switch outcome {
         case .apps(let views, _): views.isEmpty && isAboutOneApp ? -404 : 0
         case .done, .renewed, .catalog, .everything, .nodes, .drained, .drains, .events,
-            .inspection, .exchanged, .steered, .orders, .feed, .consumers, .status, .examined:
+            .inspection, .exchanged, .steered, .rules, .feed, .consumers, .status, .examined:
             0
         case .senderIsOlder: -409
         case .senderIsNewer, .notFound: -404

@@ -44,7 +44,7 @@ package enum ResponseWriter {
         case .drained(let report): append(data: API.DrainReport(report), to: &out)
         case .drains(let drains): append(data: drains.map(API.Drain.init), to: &out)
         case .steered(let report): append(data: API.RuleReport(report), to: &out)
-        case .orders(let listing): append(data: API.Rules(listing), to: &out)
+        case .rules(let listing): append(data: API.Rules(listing), to: &out)
         case .events(let report): append(data: API.Story(report), to: &out)
         case .feed(let page): append(data: API.EventPage(page), to: &out)
         case .consumers(let report, let view):

@@ -35,7 +35,7 @@ extension API.Check {
             }
             return check
         }
-        let reports = content.json(for: Orders.reportsKey)
+        let reports = content.json(for: OperatorActions.reportsKey)
         for (position, entry) in zip(0..<Declarations.checksMax, content.json(for: consulKey).items)
         {
             guard let index = declared.index(ofCheckAt: position) else { continue }

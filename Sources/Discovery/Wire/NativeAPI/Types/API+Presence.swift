@@ -86,14 +86,14 @@ extension API.Presence {
             if health.state == .critical { critical = finding } else { warning = finding }
         }
         (isUnlisted, isSuperseded) = (instance.isUnlisted, instance.isSuperseded)
-        maintenance = instance.orders.maintenance.map { String(text: $0) }
-        override = instance.orders.override.map { String(text: $0) }
+        maintenance = instance.actions.maintenance.map { String(text: $0) }
+        override = instance.actions.override.map { String(text: $0) }
         machine = instance.conditions.machine?.obstacle.map { API.Key($0.key).hostname }
         if let rule = instance.exclusion.flatMap(OperatorRule.Subject.init) {
             if rule.kind == .split { split = rule.name } else { evacuation = rule.name }
         }
         if instance.clientStatus == .waiting {
-            let eureka = instance.content.value(for: Orders.clientStatusKey)
+            let eureka = instance.content.value(for: OperatorActions.clientStatusKey)
             ownStatus = eureka.map { String(text: $0) } ?? InstanceState.waiting.name
         }
         checks = API.Check.all(of: instance)

@@ -95,7 +95,7 @@ enum RecordReader {
         var (health, headers): (Health?, [CheckHeader]) = (nil, [])
         var (registered, upSince, healthAge) = (WallTime.epoch, WallTime.epoch, TimeSpan.zero)
         var (age, amendment): (TimeoutReport?, Amendment?) = (nil, nil)
-        var (orders, ages, port): (OrderVersions?, [TimeSpan], OpenPort?) = (nil, [], nil)
+        var (actions, ages, port): (ActionVersions?, [TimeSpan], OpenPort?) = (nil, [], nil)
         var servingSince: WallTime?
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
@@ -110,7 +110,7 @@ enum RecordReader {
             case .age: age = try Self.timeoutReport(value.reader(), bytes)
             case .openPort: port = try openPort(value.reader(), bytes)
             case .amendment: amendment = try Self.amendment(value.reader(), bytes)
-            case .orders: orders = try orderVersions(value.reader(), bytes)
+            case .actions: actions = try actionVersions(value.reader(), bytes)
             case .heartbeats: (sharedAge, ages) = try heartbeats(value.reader(), bytes)
             case .checkHeaders:
                 headers.append(try header(value.reader(), bytes))
@@ -125,7 +125,7 @@ enum RecordReader {
         if sourceSizes.contains(source.count) { state.source = bytes.copy(source) }
         (state.health, state.checkHeaders, state.servingSince) = (health, headers, servingSince)
         (state.healthAge, state.timeoutReport, state.openPort) = (healthAge, age, port)
-        (state.amendment, state.orderVersions, state.heartbeatAges) = (amendment, orders, ages)
+        (state.amendment, state.actionVersions, state.heartbeatAges) = (amendment, actions, ages)
         return state
     }
 
@@ -146,11 +146,11 @@ enum RecordReader {
         return OpenPort(address: address, source: bytes.copy(source))
     }
 
-    private static func orderVersions(
+    private static func actionVersions(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> OrderVersions {
-        var (message, versions) = (message, OrderVersions())
-        while let (field, value) = try message.next(Schema.Orders.self, bytes) {
+    ) throws(Rejection) -> ActionVersions {
+        var (message, versions) = (message, ActionVersions())
+        while let (field, value) = try message.next(Schema.OperatorActions.self, bytes) {
             switch field {
             case .maintenance: versions.maintenance = try value.version()
             case .override: versions.override = try value.version()

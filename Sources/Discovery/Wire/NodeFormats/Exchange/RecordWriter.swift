@@ -85,12 +85,14 @@ enum RecordWriter {
                 for key in amendment.keys { out.append(Schema.Amendment.keys, bytes: key) }
             }
         }
-        if let orders = state.orderVersions { out.append(Field.orders) { append(orders, to: &$0) } }
+        if let actions = state.actionVersions {
+            out.append(Field.actions) { append(actions, to: &$0) }
+        }
         if let start = state.servingSince { out.append(Field.servingSince, fixed64: start) }
     }
 
-    private static func append(_ versions: OrderVersions, to out: inout [UInt8]) {
-        typealias Field = Schema.Orders
+    private static func append(_ versions: ActionVersions, to out: inout [UInt8]) {
+        typealias Field = Schema.OperatorActions
         if versions.maintenance != .zero {
             out.append(Field.maintenance, fixed64: versions.maintenance)
         }

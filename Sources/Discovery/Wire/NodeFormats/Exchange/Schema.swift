@@ -45,7 +45,7 @@ enum Schema {
 
     enum Compare: UInt8, ProtobufField {
         case digest = 1
-        case orders = 2
+        case ruleDigest = 2
         case shaping = 3
         case groups = 4
     }
@@ -194,7 +194,7 @@ enum Schema {
         case healthAge = 8
         case age = 9
         case amendment = 10
-        case orders = 11
+        case actions = 11
         case heartbeats = 12
         case openPort = 13
         case servingSince = 14
@@ -206,7 +206,7 @@ enum Schema {
         case source = 2
     }
 
-    enum Orders: UInt8, ProtobufField {
+    enum OperatorActions: UInt8, ProtobufField {
         case maintenance = 1
         case override = 2
         case isClientWaiting = 3

@@ -118,18 +118,18 @@ struct Version2Reader {
     private func compare(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Exchange {
-        var (message, digest, orders) = (message, 0 as UInt64, UInt64?.none)
+        var (message, digest, ruleDigest) = (message, 0 as UInt64, UInt64?.none)
         var (shaping, groups): (UInt64?, DigestGroups?)
         while let (field, value) = try message.next(Schema.Compare.self, bytes) {
             switch field {
             case .digest: digest = try value.fixed64(UInt64.self)
-            case .orders: orders = try value.fixed64(UInt64.self)
+            case .ruleDigest: ruleDigest = try value.fixed64(UInt64.self)
             case .shaping: shaping = try value.fixed64(UInt64.self)
             case .groups: groups = try digests(value.reader(), bytes).groups
             }
         }
         return .compare(
-            digest: digest, rules: [orders, shaping].prefix { $0 != nil }.compactMap(\.self),
+            digest: digest, rules: [ruleDigest, shaping].prefix { $0 != nil }.compactMap(\.self),
             groups: groups)
     }
 

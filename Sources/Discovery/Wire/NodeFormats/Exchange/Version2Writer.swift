@@ -9,7 +9,7 @@ enum Version2Writer {
         case .compare(let digest, let rules, let groups):
             out.append(Field.compare) { out in
                 out.append(Schema.Compare.digest, fixed64: digest)
-                for (field, rules) in zip([Schema.Compare.orders, .shaping], rules) {
+                for (field, rules) in zip([Schema.Compare.ruleDigest, .shaping], rules) {
                     out.append(field, fixed64: rules)
                 }
                 if let groups { out.append(Schema.Compare.groups) { append(groups, to: &$0) } }

@@ -4,7 +4,7 @@ import Testing
 @testable import DiscoveryCore
 
 /// Maintenance, overrides and cancels, and the writes that have missed them.
-@Suite struct OrderTests {
+@Suite struct OperatorActionTests {
     private let rig = CheckRig(["sh001": ["d1", "d2"]])
     private let ids = [(ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "10.0.0.1")]
     private let query = IDQuery(
@@ -22,7 +22,7 @@ import Testing
         send(.set(SetRequest(changes: [change])), at: node)
     }
 
-    private func order(_ kind: Orders.Kind, _ value: String?, at node: String) {
+    private func operatorAction(_ kind: OperatorActions.Kind, _ value: String?, at node: String) {
         set(kind.entry(value.map { Array($0.utf8) }), at: node)
     }
 
@@ -52,13 +52,14 @@ import Testing
 
     private var causes: [[Cause]?] { rig.nodes.map { $0.held("a")?.availability.causes } }
 
-    @Test(arguments: Orders.Kind.allCases, [false, true])
-    func `an order and its end outlast a later write`(kind: Orders.Kind, isRegister: Bool) {
+    @Test(arguments: OperatorActions.Kind.allCases, [false, true])
+    func `an order and its end outlast a later write`(kind: OperatorActions.Kind, isRegister: Bool)
+    {
         let cause: Cause = kind == .maintenance ? .maintenance : .override
         register(at: "d1")
         for value in ["DOWN", nil] {
             rig.split(["d1"], ["d2"])
-            order(kind, value, at: "d1")
+            operatorAction(kind, value, at: "d1")
             if isRegister { register(at: "d2") } else { report(.up, at: "d2") }
             heal()
             #expect(causes == (value == nil ? [[], []] : [[cause], [cause]]))
@@ -87,19 +88,19 @@ import Testing
         register(at: "d1")
         report(.waiting, at: "d1")
         rig.split(["d1"], ["d2"])
-        order(.maintenance, "disk", at: "d1")
-        order(.override, "DOWN", at: "d2")
+        operatorAction(.maintenance, "disk", at: "d1")
+        operatorAction(.override, "DOWN", at: "d2")
         heal()
         #expect(causes.allSatisfy { $0 == [.client, .maintenance, .override] })
-        for kind in Orders.Kind.allCases { order(kind, nil, at: "d2") }
+        for kind in OperatorActions.Kind.allCases { operatorAction(kind, nil, at: "d2") }
         #expect(causes == [[.client], [.client]])
     }
 
     @Test func `the end of an order counts at a node that has not heard of the order`() {
         register(at: "d1")
         rig.split(["d1"], ["d2"])
-        order(.maintenance, "disk", at: "d1")
-        order(.maintenance, nil, at: "d2")
+        operatorAction(.maintenance, "disk", at: "d1")
+        operatorAction(.maintenance, nil, at: "d2")
         report(.up, at: "d1")
         heal()
         #expect(causes == [[], []])
@@ -107,7 +108,7 @@ import Testing
 
     @Test func `an override outlasts an eviction, but not a cancel`() {
         register(at: "d1", lease: "9s")
-        order(.override, "DOWN", at: "d1")
+        operatorAction(.override, "DOWN", at: "d1")
         rig.run(seconds: 100)
         #expect(causes == [nil, nil])
         register(at: "d2", lease: "9s")
@@ -122,8 +123,10 @@ import Testing
     @Test(arguments: ["DOWN", "OUT_OF_SERVICE"])
     func `only the override that an instance has set for itself ends with it`(last: String) {
         register(at: "d1", lease: "9s")
-        set(.init(key: Array(Orders.ownOverrideKey.utf8), value: Array("DOWN".utf8)), at: "d1")
-        order(.override, last, at: "d1")
+        set(
+            .init(key: Array(OperatorActions.ownOverrideKey.utf8), value: Array("DOWN".utf8)),
+            at: "d1")
+        operatorAction(.override, last, at: "d1")
         rig.run(seconds: 100)
         register(at: "d2", lease: "9s")
         #expect(causes == (last == "DOWN" ? [[], []] : [[.override], [.override]]))
@@ -133,8 +136,10 @@ import Testing
     func `a node that still has the predecessor does not revive its override`(keeper: String) {
         rig.split(["d1"], ["d2"])
         register(at: keeper, lease: "1h")
-        set(.init(key: Array(Orders.ownOverrideKey.utf8), value: Array("DOWN".utf8)), at: keeper)
-        order(.override, "DOWN", at: keeper)
+        set(
+            .init(key: Array(OperatorActions.ownOverrideKey.utf8), value: Array("DOWN".utf8)),
+            at: keeper)
+        operatorAction(.override, "DOWN", at: keeper)
         register(at: keeper == "d1" ? "d2" : "d1", lease: "1h")
         heal()
         #expect(causes == [[], []])
@@ -203,7 +208,7 @@ import Testing
     func `orders and a drain follow a service to its new address`(isSplit: Bool) {
         register(at: "d1")
         if isSplit { rig.split(["d1"], ["d2"]) }
-        order(.maintenance, "disk", at: "d1")
+        operatorAction(.maintenance, "disk", at: "d1")
         _ = rig["d1"].draining("a", isForced: true)
         rig.run(seconds: 1)
         let metadata = ids + [(Declarations.leaseKey, "permanent")]
@@ -239,13 +244,13 @@ import Testing
     func `a cancel may arrive before the register that made it`(pause: TimeSpan) {
         let node = TestNode()
         _ = node.register("a", metadata: ids)
-        let entry = Orders.Kind.maintenance.entry(Array("disk".utf8))
+        let entry = OperatorActions.Kind.maintenance.entry(Array("disk".utf8))
         _ = node.set([.init(key: key("a"), metadata: .merged([entry]))])
         node.wait(TimeSpan.second)
         let time = node.now.wall + pause
         var state = Record.State(
             content: content(metadata: ids), status: .up, registered: time, upSince: time)
-        state.orderVersions = OrderVersions()
+        state.actionVersions = ActionVersions()
         node.hear([
             Record(key: key("a"), version: node.now.version, kind: .cancelled),
             Record(key: key("b"), version: RecordVersion(at: time), kind: .instance(state)),
@@ -257,7 +262,7 @@ import Testing
     @Test func `an evicted instance with an override is registered in its old zone`() {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["d2"]])
         rig.register("a", lease: "9s")
-        let entry = Orders.Kind.override.entry(Array("DOWN".utf8))
+        let entry = OperatorActions.Kind.override.entry(Array("DOWN".utf8))
         _ = rig["d1"].set([.init(key: key("a"), metadata: .merged([entry]))])
         rig.run(seconds: 100)
         let found = ["a", "b"].map {

@@ -3,8 +3,8 @@ import DiscoveryCore
 /// "Orders hold": in the end every node has the last deregister, maintenance and override of each
 /// tenant and the last maintenance of its machine, and no node that has shown the last order drops
 /// it. No tenant's request reaches the service of another.
-final class OrderChecker: Checker {
-    let name = "orders"
+final class ActionChecker: Checker {
+    let name = "actions"
     let seesSteps = true
 
     /// How long a write may be in one node's memory alone.
@@ -13,7 +13,7 @@ final class OrderChecker: Checker {
     /// How far the clocks of two nodes may be apart.
     private static let clockMargin = 3 * TimeSpan.second
 
-    private enum Order: Equatable {
+    private enum OperatorAction: Equatable {
         /// `nil`: none is in effect. An order's value is the time at which it was given.
         case known([UInt8]?)
         /// The order was given at a node that had missed the service's deregister.
@@ -26,14 +26,14 @@ final class OrderChecker: Checker {
         /// When a check was last left on the machine, and when the service last registered.
         var checkLeft: TimeSpan?
         var lastRegister = TimeSpan.min
-        var orders: [Orders.Kind: Order] = [:]
+        var actions: [OperatorActions.Kind: OperatorAction] = [:]
         /// The last deregister, by the wall clock of its node.
         var deregistered = WallTime.min
         /// When each host last took a write.
         var writes: [Int: TimeSpan] = [:]
         var mayBeLost = false
         /// The hosts that have shown the last order of a kind.
-        var shown: [Orders.Kind: Set<Int>] = [:]
+        var shown: [OperatorActions.Kind: Set<Int>] = [:]
     }
 
     private var tenants = Array(repeating: Expectation(), count: Tenant.count)
@@ -54,7 +54,9 @@ final class OrderChecker: Checker {
                 if world.now - max(last, host.resumed) < Self.syncTime || host.isPaused {
                     tenants[index].mayBeLost = true
                 }
-                for kind in Orders.Kind.allCases { tenants[index].shown[kind]?.remove(host.index) }
+                for kind in OperatorActions.Kind.allCases {
+                    tenants[index].shown[kind]?.remove(host.index)
+                }
             }
         case .stepped(let host):
             return dropped(at: host, world) ?? replacedOverride(at: host, world)
@@ -70,8 +72,8 @@ final class OrderChecker: Checker {
     ) {
         tenant.writes[host.index] = world.now
         let isStale = held.map { $0.registered < tenant.deregistered } == true
-        func give(_ kind: Orders.Kind, isOn: Bool) {
-            tenant.orders[kind] =
+        func give(_ kind: OperatorActions.Kind, isOn: Bool) {
+            tenant.actions[kind] =
                 isStale ? .unknown : .known(isOn ? Array("\(world.now.nanoseconds)".utf8) : nil)
             tenant.shown[kind] = []
         }
@@ -79,7 +81,7 @@ final class OrderChecker: Checker {
         case .register: (tenant.isRegistered, tenant.lastRegister) = (true, world.now)
         case .leaveCheck: tenant.checkLeft = world.now
         case .deregister:
-            (tenant.isRegistered, tenant.orders, tenant.shown) = (false, [:], [:])
+            (tenant.isRegistered, tenant.actions, tenant.shown) = (false, [:], [:])
             tenant.deregistered = host.clock.moment(at: world.now).wall
         case .report, .changeChecks: break
         case .beginMaintenance, .endMaintenance:
@@ -92,11 +94,11 @@ final class OrderChecker: Checker {
 
     private func dropped(at host: Host, _ world: World) -> String? {
         for index in tenants.indices where !tenants[index].mayBeLost {
-            for kind in Orders.Kind.allCases {
-                guard case .known(let value?) = tenants[index].orders[kind] else { continue }
+            for kind in OperatorActions.Kind.allCases {
+                guard case .known(let value?) = tenants[index].actions[kind] else { continue }
                 let key = Tenant(index, world.options).key
                 guard let held = world.instance(key, on: host) else { continue }
-                if held.orders[kind] == value {
+                if held.actions[kind] == value {
                     tenants[index].shown[kind]?.insert(host.index)
                 } else if tenants[index].shown[kind]?.contains(host.index) == true {
                     return "\(host.name) drops the \(kind) of \(Names.text(key))"
@@ -108,8 +110,8 @@ final class OrderChecker: Checker {
 
     private func replacedOverride(at host: Host, _ world: World) -> String? {
         guard let held = world.instance(Successor.overridden, on: host) else { return nil }
-        if held.orders.override == Successor.outOfService { overriding.insert(host.index) }
-        if held.orders.override == Successor.outOfService || !overriding.contains(host.index) {
+        if held.actions.override == Successor.outOfService { overriding.insert(host.index) }
+        if held.actions.override == Successor.outOfService || !overriding.contains(host.index) {
             return nil
         }
         return "\(host.name) lets an instance's own report replace an operator's override"
@@ -146,13 +148,13 @@ final class OrderChecker: Checker {
                     return "\(host.name) \(verdict) the check of the machine of \(Names.text(key))"
                 }
                 guard let held else { continue }
-                for kind in Orders.Kind.allCases {
-                    guard case .known(let value) = tenant.orders[kind] ?? .known(nil),
-                        held.orders[kind] != value
+                for kind in OperatorActions.Kind.allCases {
+                    guard case .known(let value) = tenant.actions[kind] ?? .known(nil),
+                        held.actions[kind] != value
                     else { continue }
                     return "\(host.name) has not the last \(kind) of \(Names.text(key))"
                 }
-                let isFree = Orders.Kind.allCases.allSatisfy { held.orders[$0] == nil }
+                let isFree = OperatorActions.Kind.allCases.allSatisfy { held.actions[$0] == nil }
                 let isMachineOut = tenant.isMachineOut || check?.status == .waiting
                 if (held.status == .up) != (isFree && !isMachineOut && held.exclusion == nil) {
                     return "\(host.name) shows \(Names.text(key)) as \(held.status)"

@@ -2,7 +2,7 @@ internal import DiscoveryCommandLine
 internal import DiscoveryWire
 
 /// What all commands have that give or end a traffic order.
-struct OrderOptions: ParsableArguments {
+struct RuleOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The reason, shown with the traffic rule.", valueName: "text"))
     var reason: String?
 

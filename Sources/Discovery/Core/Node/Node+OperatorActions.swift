@@ -1,11 +1,11 @@
-/// Keeps maintenance and overrides through the writes that have missed them; see `OrderLog`.
+/// Keeps maintenance and overrides through the writes that have missed them; see `ActionLog`.
 extension Node {
     /// What this node knows of the orders of an instance, also of one that has gone.
-    mutating func orderLog(of key: InstanceKey, _ slot: Slot?, at now: Instant) -> OrderLog {
-        if let slot { return registry.orderLog(of: slot) }
-        var log = removals.cancelVersion(of: key, at: now).map(OrderLog.init) ?? OrderLog()
+    mutating func actionLog(of key: InstanceKey, _ slot: Slot?, at now: Instant) -> ActionLog {
+        if let slot { return registry.actionLog(of: slot) }
+        var log = removals.cancelVersion(of: key, at: now).map(ActionLog.init) ?? ActionLog()
         if let last = removals.lastRecord(of: key, at: now), let state = last.state {
-            var kept = OrderLog(state, version: last.version, known: OrderLog())
+            var kept = ActionLog(state, version: last.version, known: ActionLog())
             kept.dropOwnOverride(of: state.content)
             log.merge(kept)
         }
@@ -14,69 +14,70 @@ extension Node {
 
     /// Gives a client's register the orders that hold. It may bring one of a kind that has none, as
     /// an import does. Returns false if they do not fit.
-    mutating func keepOrders(
-        _ held: OrderLog, in state: inout Record.State, of registration: Registration,
+    mutating func keepActions(
+        _ held: ActionLog, in state: inout Record.State, of registration: Registration,
         version: RecordVersion
     ) -> Bool {
-        var (log, brought) = (held, state.orders)
-        for kind in Orders.Kind.allCases where log.orders[kind] == nil && brought[kind] != nil {
+        var (log, brought) = (held, state.actions)
+        for kind in OperatorActions.Kind.allCases
+        where log.actions[kind] == nil && brought[kind] != nil {
             log.give(kind, brought[kind], version: version)
         }
         if registration.endsMaintenance { log.give(.maintenance, nil, version: version) }
-        return log.isEmpty || state.setOrders(log, clientStatus: state.clientStatus, settings)
+        return log.isEmpty || state.setActions(log, clientStatus: state.clientStatus, settings)
     }
 
     /// The same for a client's `set`, which gives or ends the orders that it names.
-    mutating func giveOrders(
+    mutating func giveActions(
         _ change: SetRequest.Change, at slot: Slot, version: RecordVersion,
         to state: inout Record.State
     ) -> Bool {
         guard settings.isHealthAware else { return true }
-        var log = registry.orderLog(of: slot)
+        var log = registry.actionLog(of: slot)
         if case .merged(let entries) = change.metadata {
             for entry in entries {
-                guard let kind = Orders.Kind(entry) else { continue }
+                guard let kind = OperatorActions.Kind(entry) else { continue }
                 let given = change.isOwnReport ? ownReportVersion(at: slot) : version
                 log.give(kind, entry.value.isEmpty ? nil : entry.value, version: given)
             }
         }
         let status = change.status ?? registry[slot].clientStatus
-        return log.isEmpty || state.setOrders(log, clientStatus: status, settings)
+        return log.isEmpty || state.setActions(log, clientStatus: status, settings)
     }
 
     /// An instance's own report outdoes only the operator actions that its node knows of. All
     /// reports after one action get the same odd version, so the newest record decides between
     /// them.
     private func ownReportVersion(at slot: Slot) -> RecordVersion {
-        let (held, known) = (registry[slot], registry.orderLog(of: slot).versions.override)
-        let isOperators = held.orders.override != nil && !held.content.hasOwnOverride
+        let (held, known) = (registry[slot], registry.actionLog(of: slot).versions.override)
+        let isOperators = held.actions.override != nil && !held.content.hasOwnOverride
         return RecordVersion((isOperators ? known.next : known).rawValue | 1)
     }
 
     /// Completes a newer record with the orders that it has missed. Returns true if there were any:
     /// the record then has the next version, and must be replicated.
-    mutating func addMissedOrders(
+    mutating func addMissedActions(
         to record: inout Record, _ state: inout Record.State, _ slot: Slot?, at now: Instant
     ) -> Bool {
-        var held = orderLog(of: record.key, slot, at: now)
+        var held = actionLog(of: record.key, slot, at: now)
         if let slot, registry[slot].upSince != state.upSince {
             held.dropOwnOverride(of: registry[slot].content)
         }
         let isMarked = state.content.hasReservedKey
         if slot == nil, isMarked, let cancel = cancelByID(of: record.key, state.content, at: now) {
-            held.merge(OrderLog(cancelled: cancel.version))
+            held.merge(ActionLog(cancelled: cancel.version))
         }
-        if held.isEmpty, !isMarked || state.orders.isEmpty { return false }
-        var log = OrderLog(state, version: record.version, known: held)
+        if held.isEmpty, !isMarked || state.actions.isEmpty { return false }
+        var log = ActionLog(state, version: record.version, known: held)
         guard log.merge(held) else {
             // The content stays byte for byte, because it is in the digest.
-            let isClientWaiting = state.orders.isClientWaiting
-            state.orderVersions = log.versions
-            state.orderVersions?.isClientWaiting = isClientWaiting
+            let isClientWaiting = state.actions.isClientWaiting
+            state.actionVersions = log.versions
+            state.actionVersions?.isClientWaiting = isClientWaiting
             return false
         }
         var ordered = state
-        guard ordered.setOrders(log, clientStatus: state.clientStatus, settings) else {
+        guard ordered.setActions(log, clientStatus: state.clientStatus, settings) else {
             return false
         }
         (state, record.version) = (ordered, record.version.next)
@@ -84,19 +85,19 @@ extension Node {
     }
 
     /// Takes the later orders of an older record.
-    mutating func takeOrders(of older: Record, for slot: Slot, in step: inout Step) {
-        guard let state = older.state, state.orderVersions?.isEmpty == false else { return }
-        var log = OrderLog(state, version: older.version, known: OrderLog())
+    mutating func takeActions(of older: Record, for slot: Slot, in step: inout Step) {
+        guard let state = older.state, state.actionVersions?.isEmpty == false else { return }
+        var log = ActionLog(state, version: older.version, known: ActionLog())
         if state.upSince != registry[slot].upSince { log.dropOwnOverride(of: state.content) }
         take(log, for: slot, in: &step)
     }
 
     /// Lets the orders and the drain of a service follow it to its new key. `registration`: the
     /// client's, if that is being carried out: the orders then count as given with it.
-    mutating func handOverOrders(
+    mutating func handOverActions(
         from old: Slot, to new: Slot, with registration: Registration? = nil, in step: inout Step
     ) {
-        var held = registry.orderLog(of: old)
+        var held = registry.actionLog(of: old)
         if registration?.endsMaintenance == true { held.give(.maintenance, nil, version: .zero) }
         let version = registration.map { _ in registry[new].version }
         let (from, to) = (registry[old].key, registry[new].key)
@@ -108,48 +109,49 @@ extension Node {
     /// Called before a peer's cancel removes an instance. A service that moves is cancelled at its
     /// old address and registered at its new one, by a node that may have missed its maintenance,
     /// override or drain. That registration may arrive later, so the last record is kept for it.
-    mutating func keepOrders(of slot: Slot, cancelled version: RecordVersion, in step: inout Step) {
+    mutating func keepActions(of slot: Slot, cancelled version: RecordVersion, in step: inout Step)
+    {
         let old = registry[slot]
-        guard old.isDrained || !old.orders.isEmpty,
+        guard old.isDrained || !old.actions.isEmpty,
             let name = IDTombstone.serviceName(of: old.key, old.content)
         else { return }
         let last = records.record(at: slot, step.now).unmarked
         removals.keep(last, as: name, version: version, at: step.now)
         if let new = registry.successor(of: slot, inAnyZone: true) {
-            takeCancelledOrders(for: new, in: &step)
+            takeCancelledActions(for: new, in: &step)
         }
     }
 
     /// Called when a peer's record has added an instance.
-    mutating func takeCancelledOrders(for slot: Slot, in step: inout Step) {
+    mutating func takeCancelledActions(for slot: Slot, in step: inout Step) {
         let new = registry[slot]
         guard let name = IDTombstone.serviceName(of: new.key, new.content),
             let old = removals.service(name, movedAt: new.registered, now: step.now),
             old.key != new.key, let state = old.state
         else { return }
         handOverDrain(from: old.key, to: new.key, isMove: true, in: &step)
-        let orders = OrderLog(state, version: old.version, known: OrderLog())
-        handOver(orders, to: slot, version: nil, in: &step)
+        let actions = ActionLog(state, version: old.version, known: ActionLog())
+        handOver(actions, to: slot, version: nil, in: &step)
     }
 
     /// `version`: nil keeps that of each order.
     private mutating func handOver(
-        _ held: OrderLog, to slot: Slot, version: RecordVersion?, in step: inout Step
+        _ held: ActionLog, to slot: Slot, version: RecordVersion?, in step: inout Step
     ) {
-        var passed = OrderLog()
-        for kind in Orders.Kind.allCases where held.orders[kind] != nil {
-            passed.give(kind, held.orders[kind], version: version ?? held.versions[kind])
+        var passed = ActionLog()
+        for kind in OperatorActions.Kind.allCases where held.actions[kind] != nil {
+            passed.give(kind, held.actions[kind], version: version ?? held.versions[kind])
         }
         take(passed, for: slot, in: &step)
     }
 
     /// If that changes what is ordered, the instance gets the next version, and is replicated.
-    private mutating func take(_ orders: OrderLog, for slot: Slot, in step: inout Step) {
-        var log = registry.orderLog(of: slot)
-        guard log.merge(orders) else { return registry.setOrderVersions(log.versions, of: slot) }
+    private mutating func take(_ actions: ActionLog, for slot: Slot, in step: inout Step) {
+        var log = registry.actionLog(of: slot)
+        guard log.merge(actions) else { return registry.setActionVersions(log.versions, of: slot) }
         var record = records.record(at: slot, step.now).unmarked
         guard var state = record.state,
-            state.setOrders(log, clientStatus: state.clientStatus, settings)
+            state.setActions(log, clientStatus: state.clientStatus, settings)
         else { return }
         record.version = record.version.next
         replace(slot, record, state, settings.spec(of: record.key, state), in: &step)
@@ -158,7 +160,7 @@ extension Node {
     }
 }
 
-extension OrderLog {
+extension ActionLog {
     /// An override that an instance has set for itself is not passed on to a successor.
     fileprivate mutating func dropOwnOverride(of content: InstanceContent) {
         if content.hasOwnOverride { give(.override, nil, version: .zero) }

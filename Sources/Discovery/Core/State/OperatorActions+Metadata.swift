@@ -2,7 +2,7 @@
 ///
 /// Release 1.1 stores them so, and an order given at either release therefore holds at both. This
 /// file alone makes and reads that form.
-extension Orders.Kind {
+extension OperatorActions.Kind {
     fileprivate var key: String {
         switch self {
         case .maintenance: "discovery.consul.maintenance"
@@ -23,7 +23,7 @@ extension Orders.Kind {
     }
 }
 
-extension Orders {
+extension OperatorActions {
     /// Where the protocols of release 1.1 keep what a client has said of its status.
     package static let reportsKey = "discovery.consul.reports"
     package static let clientStatusKey = "discovery.eureka.status"
@@ -32,7 +32,7 @@ extension Orders {
     package static let ownOverrideKey = "discovery.eureka.own_override"
 
     /// `versions`: those of the record, if it has any.
-    init(_ content: InstanceContent, _ versions: OrderVersions?) {
+    init(_ content: InstanceContent, _ versions: ActionVersions?) {
         self.init()
         for kind in Kind.allCases { self[kind] = content.value(for: kind.key).map(Array.init) }
         guard keepOut else { return }
@@ -48,16 +48,18 @@ extension Orders {
 
 extension InstanceContent {
     package var hasOwnOverride: Bool {
-        value(for: Orders.ownOverrideKey).map { $0 == value(for: Orders.Kind.override.key) }
+        value(for: OperatorActions.ownOverrideKey).map {
+            $0 == value(for: OperatorActions.Kind.override.key)
+        }
             ?? false
     }
 
     /// Whether an operator's override keeps the instance out.
-    var hasOperatorOverride: Bool { Orders(self, nil).isOverriddenOut && !hasOwnOverride }
+    var hasOperatorOverride: Bool { OperatorActions(self, nil).isOverriddenOut && !hasOwnOverride }
 
     /// The worst state that a Consul client has reported of its TTL checks.
     var reportedState: Health.State {
-        let reports = value(for: Orders.reportsKey) ?? []
+        let reports = value(for: OperatorActions.reportsKey) ?? []
         let states: [Health.State] = [.critical, .warning]
         return states.first { reports.contains(#""status":"\#($0.name)""#.utf8) } ?? .passing
     }
@@ -74,34 +76,39 @@ extension InstanceContent {
 }
 
 extension Record.State {
-    var orders: Orders { content.hasReservedKey ? Orders(content, orderVersions) : Orders() }
+    var actions: OperatorActions {
+        content.hasReservedKey ? OperatorActions(content, actionVersions) : OperatorActions()
+    }
 
     /// The status without the effect of orders.
-    var clientStatus: InstanceStatus { orders.clientStatus(of: status) }
+    var clientStatus: InstanceStatus { actions.clientStatus(of: status) }
 
     /// Returns false, and changes nothing, if the metadata has no room for the orders.
-    mutating func setOrders(_ log: OrderLog, clientStatus: InstanceStatus, _ settings: NodeSettings)
+    mutating func setActions(
+        _ log: ActionLog, clientStatus: InstanceStatus, _ settings: NodeSettings
+    )
         -> Bool
     {
-        let old = orders
-        for kind in Orders.Kind.allCases where log.orders[kind] == nil && old[kind] != nil {
+        let old = actions
+        for kind in OperatorActions.Kind.allCases where log.actions[kind] == nil && old[kind] != nil
+        {
             content = content.removing(kind.key)
         }
-        let given = Orders.Kind.allCases.filter { log.orders[$0] ?? old[$0] != old[$0] }
+        let given = OperatorActions.Kind.allCases.filter { log.actions[$0] ?? old[$0] != old[$0] }
         if !given.isEmpty {
-            let entries = given.map { $0.entry(log.orders[$0]) }
+            let entries = given.map { $0.entry(log.actions[$0]) }
             guard let marked = settings.withinLimit(content.merging(entries, keepsOld: true))
             else { return false }
             content = marked
         }
-        status = log.orders.keepOut ? .waiting : clientStatus
-        orderVersions = log.versions
-        orderVersions?.isClientWaiting = log.orders.keepOut && clientStatus == .waiting
+        status = log.actions.keepOut ? .waiting : clientStatus
+        actionVersions = log.versions
+        actionVersions?.isClientWaiting = log.actions.keepOut && clientStatus == .waiting
         return true
     }
 }
 
-extension Orders {
+extension OperatorActions {
     /// `status`: that of the record.
     func clientStatus(of status: InstanceStatus) -> InstanceStatus {
         !keepOut ? status : isClientWaiting ? .waiting : .up
