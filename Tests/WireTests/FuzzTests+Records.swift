@@ -28,7 +28,7 @@ extension FuzzTests {
         case .events(let query):
             checkKey(query.app.packed, 2)
             checkText(query.hostname)
-        case .history(let positions): #expect(positions.allSatisfy { $0.number >= 0 })
+        case .eventSync(let positions): #expect(positions.allSatisfy { $0.number >= 0 })
         case .consumers(let filter): if case .app(let app) = filter { checkKey(app.packed, 2) }
         }
     }
@@ -46,7 +46,7 @@ extension FuzzTests {
         case .entries(let differences):
             for key in differences.wanted { checkKey(key.instance.packed, 4) }
             for record in differences.records { check(record) }
-        case .history(let page): check(ExchangeReply.events(page.events))
+        case .eventSync(let page): check(ExchangeReply.events(page.events))
         case .consumers(let page): for row in page.rows { checkText(Array(row.consumer.host.utf8)) }
         case .events(let events):
             for event in events {

@@ -134,7 +134,7 @@ package struct Translator {
             send(.nodes, for: call, .greeting(.later), settings.callTimeout)
         // A Go node remembers nothing.
         case .events: finish(call, PeerReply(outcome: .answered(.events([]))))
-        case .history, .consumers: finish(call, PeerReply(outcome: .answered(.later)))
+        case .eventSync, .consumers: finish(call, PeerReply(outcome: .answered(.later)))
         }
     }
 

@@ -128,7 +128,7 @@ extension LookupResult {
 
     /// Throws if nothing was found although a missed peer may have it. The client is to try again.
     package func checkNotElsewhere() throws(Rejection) {
-        guard missesPeer, app == nil,
+        guard hasUnreachablePeer, app == nil,
             case .refused(let refusal, let message) = .mayBeElsewhere as Outcome
         else { return }
         throw Rejection(message, refusal: refusal)

@@ -21,7 +21,7 @@ package struct InstanceIndex<Form: InstanceNaming>: MaterializedList {
         var seen: Set<ObjectIdentifier> = []
         return names.flatMap { table[$0] ?? [] }
             .filter { seen.insert(ObjectIdentifier($0)).inserted }
-            .sorted { $0.key.isListed(before: $1.key) }
+            .sorted { $0.key.precedes(before: $1.key) }
     }
 
     package mutating func apply(

@@ -82,6 +82,6 @@ package struct ListedKey: Comparable, Hashable, Sendable {
     package init(_ key: InstanceKey) { self.key = key }
 
     package static func < (one: ListedKey, other: ListedKey) -> Bool {
-        one.key.isListed(before: other.key)
+        one.key.precedes(before: other.key)
     }
 }

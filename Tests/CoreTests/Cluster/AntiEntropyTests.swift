@@ -33,7 +33,7 @@ struct AntiEntropyTests {
         switch exchange {
         case .entries(let entries): entries.instances.count
         case .changes(let changes): changes.records.count + changes.renewals.count
-        case .compare, .events, .history, .consumers, .checkRequests, .zoneResults: 0
+        case .compare, .events, .eventSync, .consumers, .checkRequests, .zoneResults: 0
         }
     }
 
@@ -41,7 +41,7 @@ struct AntiEntropyTests {
         switch reply {
         case .entries(let told): told.wanted.count + told.records.count
         case .changes(let reply): reply.wanted.count + reply.newer.count
-        case .same, .digests, .groups, .later, .events, .history, .consumers, .checkResponses,
+        case .same, .digests, .groups, .later, .events, .eventSync, .consumers, .checkResponses,
             .zoneResults:
             0
         }
@@ -221,7 +221,7 @@ struct AntiEntropyTests {
         let slow = cluster.record("d2")
         slow.answer = { exchange in
             switch exchange {
-            case .changes, .events, .history, .consumers, .checkRequests, .zoneResults:
+            case .changes, .events, .eventSync, .consumers, .checkRequests, .zoneResults:
                 Recorder.agree(exchange)
             case .compare: .answered(.digests(Array(repeating: 7, count: 16), isComplete: true))
             case .entries: nil
@@ -244,7 +244,7 @@ struct AntiEntropyTests {
     private func answer(_ differences: Differences) -> (Exchange) -> PeerReply.Outcome? {
         return { exchange in
             switch exchange {
-            case .changes, .events, .history, .consumers, .checkRequests, .zoneResults:
+            case .changes, .events, .eventSync, .consumers, .checkRequests, .zoneResults:
                 return Recorder.agree(exchange)
             case .compare:
                 return .answered(.digests(Array(repeating: 7, count: 16), isComplete: true))

@@ -190,10 +190,10 @@ struct SlowLinkTests {
             $0.cluster.entriesBytesMax = 16
         }
         run(seconds: 90, renewing: hosts)
-        #expect(!new.isJoining && new.isProtectedAtStart && new.node.isCopying)
+        #expect(!new.isJoining && new.isProtectedAtStart && new.node.isTransferring)
         if stalls { cluster.cut("d1", "e2") }
         run(seconds: 60, renewing: hosts)
-        #expect(!new.isProtectedAtStart && !new.node.isCopying)
+        #expect(!new.isProtectedAtStart && !new.node.isTransferring)
         #expect((new.hosts().count == 300) != stalls)
     }
 

@@ -29,7 +29,7 @@ final class Recorder {
         case .zoneResults: return .answered(.zoneResults(ZoneResultPage()))
         case .checkRequests: return .answered(.checkResponses([]))
         case .events: return .answered(.events([]))
-        case .history, .consumers: return .answered(.later)
+        case .eventSync, .consumers: return .answered(.later)
         }
     }
 

@@ -44,7 +44,7 @@ import Testing
         send(.cancel(cancellation), at: node)
     }
 
-    private func heal() {
+    private func endPartition() {
         rig.cluster.cuts = []
         rig.run(seconds: 15)
         #expect(agree(rig.nodes))
@@ -61,7 +61,7 @@ import Testing
             rig.split(["d1"], ["d2"])
             operatorAction(kind, value, at: "d1")
             if isRegister { register(at: "d2") } else { report(.up, at: "d2") }
-            heal()
+            endPartition()
             #expect(causes == (value == nil ? [[], []] : [[cause], [cause]]))
         }
     }
@@ -74,13 +74,13 @@ import Testing
         send(.register(Registration(key: record, content: content, status: .waiting)), at: "d1")
         register(at: "d2")
         rig.register("b", zone: "sh002", at: "d1", more: ids)
-        heal()
+        endPartition()
         #expect(causes == [[.machine], [.machine]])
         #expect(rig["d2"].node.held(key("b", zone: "sh002"))?.status == .up)
         rig["d2"].send { id, batch in
             .requested(id, .cancel(Cancellation(key: batch.store(record.packed))))
         }
-        heal()
+        endPartition()
         #expect(causes == [[], []])
     }
 
@@ -90,7 +90,7 @@ import Testing
         rig.split(["d1"], ["d2"])
         operatorAction(.maintenance, "disk", at: "d1")
         operatorAction(.override, "DOWN", at: "d2")
-        heal()
+        endPartition()
         #expect(causes.allSatisfy { $0 == [.client, .maintenance, .override] })
         for kind in OperatorActions.Kind.allCases { operatorAction(kind, nil, at: "d2") }
         #expect(causes == [[.client], [.client]])
@@ -102,7 +102,7 @@ import Testing
         operatorAction(.maintenance, "disk", at: "d1")
         operatorAction(.maintenance, nil, at: "d2")
         report(.up, at: "d1")
-        heal()
+        endPartition()
         #expect(causes == [[], []])
     }
 
@@ -116,7 +116,7 @@ import Testing
         rig.split(["d1"], ["d2"])
         _ = rig["d1"].cancelling("a")
         register(at: "d1")
-        heal()
+        endPartition()
         #expect(causes == [[], []])
     }
 
@@ -141,7 +141,7 @@ import Testing
             at: keeper)
         operatorAction(.override, "DOWN", at: keeper)
         register(at: keeper == "d1" ? "d2" : "d1", lease: "1h")
-        heal()
+        endPartition()
         #expect(causes == [[], []])
     }
 
@@ -151,7 +151,7 @@ import Testing
         _ = rig["d1"].cancelling("a")
         rig.run(seconds: 1)
         report(.up, at: "d2")
-        heal()
+        endPartition()
         #expect(causes == [nil, nil])
     }
 
@@ -160,7 +160,7 @@ import Testing
         rig.split(["d1"], ["d2"])
         register(at: "d1")
         deregister(at: "d2", scopes: scopes)
-        heal()
+        endPartition()
         #expect(causes == (isGone ? [nil, nil] : [[], []]))
     }
 
@@ -183,7 +183,7 @@ import Testing
         var change = Registration(key: held.key, content: try #require(more), status: .up)
         change.basis = held.version
         send(.register(change), at: "d2")
-        heal()
+        endPartition()
         #expect(causes == [nil, nil])
     }
 
@@ -215,7 +215,7 @@ import Testing
         var moved = Registration(key: key("b"), content: content(metadata: metadata), status: .up)
         moved.replaces = [key("a")]
         send(.register(moved), at: "d2")
-        heal()
+        endPartition()
         #expect(causes == [nil, nil])
         #expect(
             rig.nodes.allSatisfy { $0.held("b")?.availability.causes == [.maintenance, .drain] })
@@ -295,7 +295,7 @@ import Testing
         rig.run(seconds: 15)
         #expect(rig["d2"].cancel("a")?.code == -404)
         #expect(rig["d2"].take(rig["d2"].undraining("a"))?.code == -500)
-        heal()
+        endPartition()
         #expect(causes == [nil, nil])
     }
 

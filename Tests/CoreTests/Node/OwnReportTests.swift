@@ -14,7 +14,7 @@ import Testing
         rig.run(seconds: 0.1)
     }
 
-    private func heal() {
+    private func endPartition() {
         rig.cluster.cuts = []
         rig.run(seconds: 15)
         #expect(agree(rig.nodes))
@@ -57,7 +57,7 @@ import Testing
         rig.split(["d1"], ["d2"])
         operatorAction(.override, "OUT_OF_SERVICE", at: "d1")
         report(own: "DOWN", at: "d2")
-        heal()
+        endPartition()
         #expect(rig.nodes.allSatisfy { $0.held("a")?.content.hasOperatorOverride == true })
     }
 
@@ -67,7 +67,7 @@ import Testing
         rig.split(["d1"], ["d2"])
         for _ in 0..<3 { report(own: statuses[0], at: "d1") }
         report(own: statuses[1], at: "d2")
-        heal()
+        endPartition()
         #expect(rig.nodes.allSatisfy { $0.held("a")?.actions.override == Array(statuses[1].utf8) })
     }
 

@@ -74,8 +74,8 @@ private func leases(slots: UInt32) -> Leases {
         leases.check(at: now.now, notes: &now.effects)
         var successors = SuccessorDetector(settings: NodeSettings(), hashSeed: 1)
         successors.noteOverdue(registry[0], at: 0, lastHeard: instant(0), now: now.now)
-        successors.noteRenewal(of: 1, registry, &leases, missesPeer: false, in: &now)
-        #expect(leases[0].exemption == .replaced && leases[1].exemption == nil)
+        successors.noteRenewal(of: 1, registry, &leases, hasUnreachablePeer: false, in: &now)
+        #expect(leases[0].uncounted == .replaced && leases[1].uncounted == nil)
     }
 
     @Test func `input is as old as the pause for a second, except responses to later calls`() {

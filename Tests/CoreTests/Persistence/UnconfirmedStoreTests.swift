@@ -30,7 +30,7 @@ import Testing
         return node
     }
 
-    private func heal() {
+    private func endPartition() {
         (cluster.cuts, cluster.firewalls) = ([], [])
         cluster.wait(20 * TimeSpan.second)
     }
@@ -58,7 +58,7 @@ import Testing
         (cluster.cuts, cluster.firewalls) = ([], Set(firewalls))
         cluster.wait(40 * TimeSpan.second)
         #expect(refusals(of: late) == [refusal] && first.held("gone") == nil)
-        heal()
+        endPartition()
         #expect([first, late].allSatisfy { $0.hosts() == ["acknowledged", "kept"] })
         late.node.checkInvariants()
     }
@@ -70,7 +70,7 @@ import Testing
         late.schedule("a.b", [.init(caller: Array("sh001".utf8), shares: [])])
         let poll = late.poll([("a.b", late.latest())], hold: TimeSpan.minute)
         late.send { _, _ in .saved(isEmpty: false) }
-        heal()
+        endPartition()
         #expect(late.take(poll) != nil)
         #expect(late.node.held(appKey("a.b"))?.schedule != nil)
         late.send { _, _ in .saved(isEmpty: false) }
@@ -98,7 +98,7 @@ import Testing
         register("acknowledged", at: nodes[0])
         cluster.wait(TimeSpan.second)
         #expect(nodes[1].held("acknowledged") != nil)
-        heal()
+        endPartition()
         #expect((nodes + [first]).allSatisfy { $0.hosts() == ["acknowledged", "kept"] })
     }
 
@@ -201,7 +201,7 @@ import Testing
         let late = start("d3", old)
         late.now = Moment(wall: late.now.wall - 10 * TimeSpan.minute, monotonic: late.now.monotonic)
         register("acknowledged", at: late)
-        heal()
+        endPartition()
         #expect(first.hosts() == ["acknowledged", "kept"])
     }
 
@@ -214,7 +214,7 @@ import Testing
         cluster.cuts.subtract(["d2>d3", "d3>d2"])
         cluster.wait(20 * TimeSpan.second)
         cluster.kill("d2")
-        heal()
+        endPartition()
         #expect(refusals(of: foreign) == [.foreign, .outdated])
         #expect(first.hosts() == ["acknowledged", "kept"])
     }

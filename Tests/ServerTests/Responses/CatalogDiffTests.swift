@@ -37,7 +37,7 @@ import Testing
                 Dictionary(view.apps.flatMap(\.instances).map { ($0.key, $0) }) { $1 }
             }
             let expected = Set(both[0].keys).union(both[1].keys)
-                .filter { both[0][$0] !== both[1][$0] }.sorted { $0.isListed(before: $1) }
+                .filter { both[0][$0] !== both[1][$0] }.sorted { $0.precedes(before: $1) }
             let changes = Array(try #require(CatalogDiff(from: .init(old), to: new)).changes)
             #expect(changes.map(\.key) == expected, "\(seed)")
             #expect(changes.allSatisfy { $0.old === both[0][$0.key] && $0.new === both[1][$0.key] })

@@ -75,7 +75,7 @@ import Testing
             return .entries(differences)
         case .changes(var changes):
             changes.missed.removeAll(where: \.isEmpty)
-            changes.missedZones.removeAll(where: \.isEmpty)
+            changes.unreachableZones.removeAll(where: \.isEmpty)
             changes.unsteady.removeAll(where: \.isEmpty)
             changes.backlogZones.removeAll(where: \.isEmpty)
             if changes.lineage.formerName == "" { changes.lineage.formerName = nil }

@@ -56,7 +56,7 @@ struct EventsCommand: ClientCommand {
     @OptionGroup var format: OutputOptions
 
     /// Enough for all that a node remembers. New events could otherwise keep the list going.
-    private static let pagesMax = Event.countMax / HistoryPage.eventsMax + 1
+    private static let pagesMax = Event.countMax / PeerEventPage.eventsMax + 1
     private static let holdMilliseconds = 20_000
 
     func validate() throws {

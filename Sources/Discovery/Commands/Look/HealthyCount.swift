@@ -36,7 +36,7 @@ struct HealthyCount {
     }
 
     /// The state names only the first cause, and a split is no obstacle here.
-    private static func obstacle(of instance: API.Instance, _ standing: API.Standing) -> String? {
+    private static func obstacle(of instance: API.Instance, _ standing: API.NotServing) -> String? {
         let isExcluded = standing.state == InstanceState.excluded.name
         let isAlive = standing.liveness == Liveness.healthy.name
         if isAlive, standing.causes?.allSatisfy({ $0 == Cause.split.name }) ?? isExcluded {

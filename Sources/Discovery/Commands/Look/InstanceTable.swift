@@ -3,8 +3,8 @@ internal import DiscoveryWire
 
 /// The instances of a listing, with their states.
 struct InstanceTable {
-    let rows: [(instance: API.Instance, standing: API.Standing)]
-    private let standings: [[String]: API.Standing]
+    let rows: [(instance: API.Instance, standing: API.NotServing)]
+    private let standings: [[String]: API.NotServing]
 
     init(_ listing: API.Listing) {
         rows = listing.rows
@@ -33,7 +33,7 @@ struct InstanceTable {
     }
 
     /// The mark has the warning of a serving instance, and all that an earlier release explains.
-    static func cause(of instance: API.Instance, _ standing: API.Standing) -> String {
+    static func cause(of instance: API.Instance, _ standing: API.NotServing) -> String {
         standing.explanation ?? instance.metadata[Health.markKey] ?? ""
     }
 

@@ -11,7 +11,7 @@ extension Cluster {
 
     @inline(__always)
     mutating func isSyncDue(with peer: PeerIndex, at now: Instant) -> Bool {
-        peers[peer.index].syncDue(settings, bootstrap) ?? .max <= now
+        peers[peer.index].syncDue(settings, startupSync) ?? .max <= now
     }
 
     /// Sends the peer this node's digest, or a ping.
@@ -38,22 +38,22 @@ extension Cluster {
     private func needsComparison(_ peer: Int, _ records: RecordSource, at now: Instant) -> Bool {
         // A node of an earlier release would take the records of an unconfirmed store.
         if lineage.unconfirmed != nil, !peers[peer].hasToldLineage { return false }
-        if bootstrap.isRunning { return true }
-        if peers[peer].isMissed, isDistant(peer) || peers[peer].gaps.contains(.exchange) {
+        if startupSync.isRunning { return true }
+        if peers[peer].hasFailedCall, isDistant(peer) || peers[peer].gaps.contains(.exchange) {
             return false
         }
-        if peers[peer].target != nil || peers[peer].pacing.isCopying(at: now) { return true }
+        if peers[peer].target != nil || peers[peer].pacing.isTransferring(at: now) { return true }
         if peers[peer].checksIndirectly, comparesObservations(with: peer), hasManyOverdue(records) {
             return true
         }
         // At the end of a partition the nodes return one by one.
-        return peers[peer].checksIndirectly && peers.contains(where: \.isMissed)
+        return peers[peer].checksIndirectly && peers.contains(where: \.hasFailedCall)
             && now >= peers[peer].link.upSince + Self.reconnectionTime
     }
 
     /// Nil if the link is free for a comparison.
     private mutating func nextTry(with peer: Int, at now: Instant) -> Instant? {
-        guard isDistant(peer), peers[peer].isReachable, !bootstrap.isRunning else { return nil }
+        guard isDistant(peer), peers[peer].isReachable, !startupSync.isRunning else { return nil }
         let notBefore = peers[peer].pacing.notBefore
         return giveWay(peer, at: now) ?? (notBefore > now ? notBefore : nil)
     }
@@ -61,7 +61,7 @@ extension Cluster {
     /// A comparison would bring once more what is on its way between the two zones. Returns when to
     /// look again; nil if repair goes ahead.
     mutating func giveWay(_ peer: Int, at now: Instant) -> Instant? {
-        guard isDistant(peer), !bootstrap.isRunning else { return nil }
+        guard isDistant(peer), !startupSync.isRunning else { return nil }
         guard isLinkBusy(to: peer, at: now) else {
             peers[peer].pacing.noteWayFree()
             return nil
@@ -74,18 +74,19 @@ extension Cluster {
         peers.indices.contains { other in
             guard peers[other].zone == peers[peer].zone else { return false }
             if hasBacklog(other, at: now) { return true }
-            guard let outlook = peers[other].outlook, outlook.backlogZones.contains(zone) else {
+            guard let linkReport = peers[other].linkReport, linkReport.backlogZones.contains(zone)
+            else {
                 return false
             }
             // What a peer cannot send has to be fetched.
-            return !outlook.missedZones.contains(zone)
+            return !linkReport.unreachableZones.contains(zone)
                 || now < peers[other].link.upSince + Self.reconnectionTime
         }
     }
 
     func hasBacklog(_ peer: Int, at now: Instant) -> Bool {
         isDistant(peer)
-            && (peers[peer].isReachable && peers[peer].pacing.isCopying(at: now)
+            && (peers[peer].isReachable && peers[peer].pacing.isTransferring(at: now)
                 || peers[peer].outbox.writeCount >= Self.backlogMin
                     && peers[peer].outbox.nextSince ?? now < now - TimeSpan.second)
     }
@@ -95,7 +96,7 @@ extension Cluster {
     {
         peers[peer].statistics.comparisons += 1
         // Where most buckets differ, groups would only add a round trip.
-        let isGrouped = peers[peer].capabilities.contains(.summary) && !bootstrap.isRunning
+        let isGrouped = peers[peer].capabilities.contains(.summary) && !startupSync.isRunning
         let groups = isGrouped ? DigestGroups(digests: records.observationTotals) : nil
         return compare(groups, with: peer, records, in: &step)
     }
@@ -124,7 +125,7 @@ extension Cluster {
         where peers[peer].isReachable && !peers[peer].gaps.contains(.health) {
             guard peers[peer].sync == nil, peers[peer].round == nil,
                 now - (peers[peer].lastAnswered ?? now) >= interval
-                    || now - (peers[peer].outlook?.time ?? .longAgo) >= 3 * interval
+                    || now - (peers[peer].linkReport?.time ?? .longAgo) >= 3 * interval
             else { continue }
             peers[peer].sync = ping(peer, in: &step)
         }

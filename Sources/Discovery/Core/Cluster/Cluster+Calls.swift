@@ -128,7 +128,7 @@ extension Cluster {
         guard clock.isUnsettled || isJump || !peers[peer].isReachable else { return }
         let offsets = others.filter { peers[$0].isReachable || $0 == peer }
             .compactMap { peers[$0].clockOffset }
-        if clock.settle(offsets, isStarting: bootstrap.isRunning) {
+        if clock.settle(offsets, isStarting: startupSync.isRunning) {
             step.log(.clockCorrected(by: clock.correction))
         }
     }
@@ -138,10 +138,10 @@ extension Cluster {
     ) {
         guard case .answered = reply.outcome else { return }
         func fitness() -> (ExchangeVersion, Capabilities, [String], Bool) {
-            let outlook = peers[peer].outlook
+            let linkReport = peers[peer].linkReport
             return (
-                peers[peer].version, peers[peer].capabilities, outlook?.unsteady ?? [],
-                outlook?.isStuttering == true
+                peers[peer].version, peers[peer].capabilities, linkReport?.unsteady ?? [],
+                linkReport?.isStuttering == true
             )
         }
         let before = fitness()
@@ -150,9 +150,9 @@ extension Cluster {
         guard reply.node != nil else { return peers[peer].forgetRelease() }
         peers[peer].capabilities = reply.version == .v1 ? [] : reply.capabilities
         if case .answered(.changes(let changes)) = reply.outcome {
-            peers[peer].outlook = Peer.Outlook(
-                time: step.now, missesThisNode: changes.missed.contains(address),
-                missedZones: changes.missedZones, unsteady: changes.unsteady,
+            peers[peer].linkReport = Peer.LinkReport(
+                time: step.now, cannotReachThisNode: changes.missed.contains(address),
+                unreachableZones: changes.unreachableZones, unsteady: changes.unsteady,
                 isStuttering: changes.isStuttering, backlogZones: changes.backlogZones,
                 lacksHistory: changes.lineage.lacksHistory)
         }

@@ -12,7 +12,7 @@ extension Cluster {
             let rest = min(8 * (now - request.flight.sent), settings.comparisonInterval / 2)
             peers[peer].pacing.notBefore = now + rest
             let health = resend(observed, by: digests, to: peer, records)
-            if isBootstrappingFromOther(than: peer) { return }
+            if isSyncingFromOther(than: peer) { return }
             let round = makeRound(
                 digests, isComplete: isComplete, peer, records.registry, in: &step)
             begin(round, fetching: health, with: peer, records.registry)
@@ -20,7 +20,7 @@ extension Cluster {
         switch (request.kind, reply) {
         case (.ping, _):
             peers[peer].link.noteRoundTrip(of: request.flight, at: now)
-            resumeBootstrap(at: now)
+            resumeStartupSync(at: now)
         case (_, .same(let isComplete)):
             peers[peer].link.noteRoundTrip(of: request.flight, at: now)
             let round = SyncRound(isComplete: isComplete, buckets: [], digests: [])
@@ -33,7 +33,8 @@ extension Cluster {
                 let same = ExchangeReply.same(isComplete: isComplete)
                 return finishSync(request, with: index, same, records, in: &step)
             }
-            let waits = isDistant(peer) && peers[peer].link.isSteady && !peers[peer].missesThisNode
+            let waits =
+                isDistant(peer) && peers[peer].link.isSteady && !peers[peer].cannotReachThisNode
             peers[peer].differing = (groups, waits ? now + Self.transitTime : now)
         case (.buckets, .groups(let theirs, let isComplete)):
             let (own, first) = (records.bucketDigests, records.firstObservationBucket)
@@ -43,7 +44,7 @@ extension Cluster {
             }
             take(digests, observed: observed, isComplete: isComplete)
         // The peer is overloaded. A starting node asks again until its deadline.
-        case (_, .later) where !peers[peer].gaps.contains(.exchange): resumeBootstrap(at: now)
+        case (_, .later) where !peers[peer].gaps.contains(.exchange): resumeStartupSync(at: now)
         // A peer that cannot respond now, or a bilibili node between two fetches.
         default: stopWaiting(for: peer, at: now)
         }
@@ -64,7 +65,7 @@ extension Cluster {
         guard let digest = digests.dropFirst(Int(bucket)).first,
             digest != records.checks.reports.total
         else { return [] }
-        if !bootstrap.isRunning || peers[peer].target != nil {
+        if !startupSync.isRunning || peers[peer].target != nil {
             peers[peer].resends.add(buckets: ObservationKind.report.buckets)
         }
         return [bucket]
@@ -94,7 +95,7 @@ extension Cluster {
     ) {
         (peers[peer].statistics.skipped, peers[peer].round) = (0, round)
         guard peers[peer].checksIndirectly else { return }
-        let wantsAll = address.isEmpty || peers[peer].missesThisNode
+        let wantsAll = address.isEmpty || peers[peer].cannotReachThisNode
         peers[peer].round?.buckets.insert(
             contentsOf: wantsAll ? [registry.healthBucket] : health, at: 0)
     }

@@ -2,18 +2,18 @@
 extension Cluster {
     /// Results of checks travel from the peer to this node, so both directions count.
     func steadiness(of peer: Peer) -> Roster.Steadiness {
-        if peer.outlook?.isStuttering == true { return .stuttering }
-        let isSteady = peer.link.isSteady && peer.outlook?.unsteady.contains(address) != true
+        if peer.linkReport?.isStuttering == true { return .stuttering }
+        let isSteady = peer.link.isSteady && peer.linkReport?.unsteady.contains(address) != true
         return isSteady ? .steady : .unsteady
     }
 
     /// The candidates for relay: steady peers, preferably with a steady link inside their zone.
     func steadiestRelays(among able: [Int], to members: [Int]) -> [Int] {
         let steady = able.filter {
-            peers[$0].link.isSteady && peers[$0].outlook?.isStuttering != true
+            peers[$0].link.isSteady && peers[$0].linkReport?.isStuttering != true
         }
         let passingOn = steady.filter { relay in
-            let unsteady = peers[relay].outlook?.unsteady ?? []
+            let unsteady = peers[relay].linkReport?.unsteady ?? []
             return members.contains { $0 != relay && !unsteady.contains(peers[$0].address) }
         }
         return [passingOn, steady].first { !$0.isEmpty } ?? able
@@ -28,12 +28,12 @@ extension Cluster {
     var hasSubstitute: Bool {
         let able = peers.filter { $0.isReachable && $0.gaps.isEmpty }
         return able.allSatisfy { $0.capabilities.contains(.compact) }
-            && able.contains { $0.zone == zone && $0.outlook?.isStuttering == false }
+            && able.contains { $0.zone == zone && $0.linkReport?.isStuttering == false }
     }
 
     /// Adds what the peers need to know of this node's links.
     func describeLinks(in reply: inout ChangesReply, at now: Instant) {
-        reply.missedZones = missedZones
+        reply.unreachableZones = unreachableZones
         for peer in peers.indices {
             if !peers[peer].link.isSteady, reply.unsteady.count < 32, !isAlias(peer) {
                 reply.unsteady.append(peers[peer].address)
@@ -74,9 +74,11 @@ extension Cluster {
                 .init(
                     id: id, zone: zone, address: peer.address,
                     checksIndirectly: peer.checksIndirectly,
-                    callsThisNode: !peer.missesThisNode, steadiness: steadiness(of: peer),
+                    callsThisNode: !peer.cannotReachThisNode, steadiness: steadiness(of: peer),
                     hasZoneResultLog: peer.capabilities.contains(.summary),
-                    missedZones: (peer.outlook?.missedZones ?? []).map { Roster.zone($0.utf8.span) }
+                    unreachableZones: (peer.linkReport?.unreachableZones ?? []).map {
+                        Roster.zone($0.utf8.span)
+                    }
                 ))
         }
         return nodes

@@ -52,7 +52,7 @@ extension Cluster {
             }
             // If only some instances were read, that of a known node may be among the others.
             if member == nil, refusedCount > 0, peer.lastAnswered != nil { continue }
-            if member == nil, peer.announced != nil, !peer.isConfigured, peer.isMissed {
+            if member == nil, peer.announced != nil, !peer.isConfigured, peer.hasFailedCall {
                 departures.unreachableZones.append(peer.zone)
                 knowsPeersSince = step.now
             }
@@ -69,7 +69,7 @@ extension Cluster {
                 departures.hasNode = true
             }
             // A name that is replaced by its addresses was never a node.
-            guard peer.lastAnswered != nil || peer.isMissed else { continue }
+            guard peer.lastAnswered != nil || peer.hasFailedCall else { continue }
             step.log(.peerForgotten(peer.address, zone: peer.zone))
         }
         peers.removeAll { !$0.isMember }
@@ -85,7 +85,7 @@ extension Cluster {
             // order gives each a chance, in the place of one that has never responded.
             newcomers.shuffle(using: &step.random)
             peers.removeAll { peer in
-                guard surplus > 0, !peer.isConfigured, peer.state == .unknown, peer.isMissed,
+                guard surplus > 0, !peer.isConfigured, peer.state == .unknown, peer.hasFailedCall,
                     peer.sync == nil
                 else { return false }
                 surplus -= 1
@@ -117,12 +117,12 @@ extension Cluster {
             peers[index].isConfigured = node != nil
             if let node {
                 if peer.announced == nil { peers[index].zone = node.zone }
-                if !former.contains(peer.number) { bootstrap.wait(for: peer.number) }
+                if !former.contains(peer.number) { startupSync.wait(for: peer.number) }
             } else if peer.isConfigured {
-                bootstrap.stopWaiting { $0 == peer.number }
+                startupSync.stopWaiting { $0 == peer.number }
             }
         }
-        defer { resumeBootstrap(at: step.now) }
+        defer { resumeStartupSync(at: step.now) }
         return updateMembers(registry, own: own, in: &step)
     }
 

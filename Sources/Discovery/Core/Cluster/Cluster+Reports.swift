@@ -7,7 +7,7 @@ extension Cluster {
             + listed.map { peer in
                 // A node that has not been called yet counts as reachable.
                 NodeEntry(
-                    address: peer.address, status: peer.isReachable || !peer.isMissed ? 0 : 1,
+                    address: peer.address, status: peer.isReachable || !peer.hasFailedCall ? 0 : 1,
                     zone: peer.zone, isRefusing: ofAllZones && peer.isRefusing)
             }
     }

@@ -4,7 +4,7 @@ extension Cluster {
     /// comparison may have to wait, so the peer is sent all of them.
     func comparesObservations(with peer: Int) -> Bool {
         peers[peer].capabilities.contains(.summary) && peers[peer].link.isSteady
-            && !bootstrap.isRunning
+            && !startupSync.isRunning
     }
 
     /// Whether queries about all overdue instances would cost more than a comparison.

@@ -13,8 +13,8 @@ extension Cluster {
     private static let pageBucketsMin = 16
 
     /// When the last running copy of the registry counts as stalled; nil if none runs.
-    func copyDeadline(at now: Instant) -> Instant? {
-        peers.compactMap { $0.pacing.copyDeadline(at: now) }.max()
+    func transferDeadline(at now: Instant) -> Instant? {
+        peers.compactMap { $0.pacing.transferDeadline(at: now) }.max()
     }
 
     /// Whether each peer is reachable, and a round with it has ended.
@@ -53,8 +53,8 @@ extension Cluster {
     /// The next round goes on where this one has ended, because merged buckets differ no more.
     mutating func abortRound(with peer: Int, at now: Instant) {
         peers[peer].round = nil
-        if peers[peer].pacing.isCopying(at: now) { peers[peer].syncSoon(at: now) }
-        resumeBootstrap(at: now)
+        if peers[peer].pacing.isTransferring(at: now) { peers[peer].syncSoon(at: now) }
+        resumeStartupSync(at: now)
     }
 
     private mutating func take(
@@ -202,7 +202,7 @@ extension Cluster {
             stopWaiting(for: peer, at: now)
             return false
         }
-        bootstrap.stopWaiting { _ in true }
+        startupSync.stopWaiting { _ in true }
         return true
     }
 

@@ -1,6 +1,6 @@
 /// The sync at the start: a node copies the registry from one seed before it listens. If no seed
 /// can send everything, or the deadline has passed, the node starts to listen anyway.
-enum Bootstrap {
+enum StartupSync {
     /// No peer is called yet.
     case notBegun
     /// `waiting`: the numbers of the seeds that may still send everything.
@@ -35,24 +35,24 @@ enum Bootstrap {
 
 extension Cluster {
     @inline(__always)
-    var hasStarted: Bool { if case .notBegun = bootstrap { false } else { true } }
+    var hasStarted: Bool { if case .notBegun = startupSync { false } else { true } }
 
-    var isBootstrapping: Bool { bootstrap.isRunning }
+    var isInStartupSync: Bool { startupSync.isRunning }
 
     /// Begins a round with all seeds at once. `canServe`: the store had everything, so the node
     /// waits only briefly.
     mutating func start(canServe: Bool, at now: Instant) {
         let wait = canServe ? min(settings.joinTimeout, TimeSpan.second) : settings.joinTimeout
-        bootstrap = .running(deadline: now.addingSaturated(wait), waiting: peers.map(\.number))
+        startupSync = .running(deadline: now.addingSaturated(wait), waiting: peers.map(\.number))
     }
 
     /// Returns true in the step in which the bootstrap ends.
     @inline(__always)
-    mutating func finishBootstrap(instances: Int, in step: inout Step) -> Bool {
-        guard case .running(let deadline, let waiting) = bootstrap,
+    mutating func finishStartupSync(instances: Int, in step: inout Step) -> Bool {
+        guard case .running(let deadline, let waiting) = startupSync,
             waiting.isEmpty || deadline <= step.now
         else { return false }
-        bootstrap = .over
+        startupSync = .over
         if !settings.configured.isEmpty {
             let reachable = peers.count { $0.isConfigured && $0.isReachable }
             step.log(.joined(nodes: reachable, of: settings.configured.count, instances: instances))
@@ -64,25 +64,25 @@ extension Cluster {
     }
 
     /// A starting node learns from one seed at a time.
-    func isBootstrappingFromOther(than peer: Int) -> Bool {
-        bootstrap.isRunning && peers.indices.contains { $0 != peer && peers[$0].round != nil }
+    func isSyncingFromOther(than peer: Int) -> Bool {
+        startupSync.isRunning && peers.indices.contains { $0 != peer && peers[$0].round != nil }
     }
 
     /// Called when the peer cannot send everything. A starting node then waits only for the others.
     mutating func stopWaiting(for peer: Int, at now: Instant) {
         peers[peer].round = nil
         let number = peers[peer].number
-        bootstrap.stopWaiting { $0 == number }
-        resumeBootstrap(at: now)
+        startupSync.stopWaiting { $0 == number }
+        resumeStartupSync(at: now)
     }
 
     /// Called when a response was lost, or a round ended without bringing everything. A starting
     /// node turns again to all seeds that it still waits for.
-    mutating func resumeBootstrap(at now: Instant) {
-        guard bootstrap.isRunning else { return }
+    mutating func resumeStartupSync(at now: Instant) {
+        guard startupSync.isRunning else { return }
         for peer in peers.indices
         where peers[peer].sync == nil && peers[peer].round == nil
-            && bootstrap.admits(peers[peer].number)
+            && startupSync.admits(peers[peer].number)
         {
             peers[peer].syncSoon(at: now)
         }

@@ -21,7 +21,7 @@ struct Cluster {
     var peers: [Peer] = []
     var acks = AckTracker()
     var clock: ClusterClock
-    var bootstrap = Bootstrap.notBegun
+    var startupSync = StartupSync.notBegun
     /// This node's, as of the present step.
     private(set) var lineage = Lineage()
     /// Whether the members are to be read again: `infra.discovery` has changed, or a refused member
@@ -50,7 +50,7 @@ struct Cluster {
     /// Forgets the peers. The numbers of calls go on, so no late response fits a new call.
     mutating func startOver(in step: inout Step) {
         expireAcks(until: .max, in: &step)
-        (peers, address, bootstrap, knowsPeersSince) = ([], "", .notBegun, step.now)
+        (peers, address, startupSync, knowsPeersSince) = ([], "", .notBegun, step.now)
         addSeeds(at: step.now)
     }
 
@@ -87,7 +87,9 @@ struct Cluster {
 
     func address(of peer: PeerIndex) -> String { peers[peer.index].address }
     func gaps(of peer: PeerIndex) -> Gaps { peers[peer.index].gaps }
-    func hasHistory(_ peer: PeerIndex) -> Bool { peers[peer.index].outlook?.lacksHistory == false }
+    func hasHistory(_ peer: PeerIndex) -> Bool {
+        peers[peer.index].linkReport?.lacksHistory == false
+    }
 
     var reachesNodeOfThisProject: Bool { peers.contains { $0.isReachable && $0.node != nil } }
 
@@ -168,11 +170,13 @@ struct Cluster {
     var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
 
     /// Whether this node calls a peer in vain.
-    var missesPeer: Bool { peers.indices.contains { peers[$0].isMissed && !isAlias($0) } }
+    var hasUnreachablePeer: Bool {
+        peers.indices.contains { peers[$0].hasFailedCall && !isAlias($0) }
+    }
 
     /// Whether a peer may lack the last write of the key.
     func mayHaveMissed(_ key: InstanceKey) -> Bool {
-        peers.contains { $0.isMissed || $0.isPending(key) }
+        peers.contains { $0.hasFailedCall || $0.isPending(key) }
     }
 
     /// The same for a write at `time`, with the nodes that are no peers any more.
@@ -182,14 +186,14 @@ struct Cluster {
 
     /// The addresses of the peers that this node calls in vain; no more than fit into a response.
     var missedAddresses: [String] {
-        peers.indices.filter { peers[$0].isMissed && !isAlias($0) }.prefix(32).map {
+        peers.indices.filter { peers[$0].hasFailedCall && !isAlias($0) }.prefix(32).map {
             peers[$0].address
         }
     }
 
     /// The other zones of which this node reaches no node, sorted. A zone whose nodes are still to
     /// answer their first call is among them, so that a starting node vouches for none.
-    var missedZones: [String] {
+    var unreachableZones: [String] {
         let missed = peers.indices.filter { index in
             !peers[index].isReachable && peers[index].state != .thisNode
                 && peers[index].zone != zone
@@ -202,14 +206,16 @@ struct Cluster {
 
     /// The zones that no reachable peer reaches either, as far as the peers have said.
     func unreachedZones() -> [LostZones.Unreached] {
-        let reporters = peers.filter(\.checksIndirectly).compactMap(\.outlook)
-        return missedZones.filter { name in reporters.allSatisfy { $0.missedZones.contains(name) } }
-            .map { name in
-                LostZones.Unreached(
-                    zone: Roster.zone(name.utf8.span),
-                    wasNeverReached: !reporters.isEmpty
-                        && peers.allSatisfy { $0.zone != name || $0.lastAnswered == nil })
-            }
+        let reporters = peers.filter(\.checksIndirectly).compactMap(\.linkReport)
+        return unreachableZones.filter { name in
+            reporters.allSatisfy { $0.unreachableZones.contains(name) }
+        }
+        .map { name in
+            LostZones.Unreached(
+                zone: Roster.zone(name.utf8.span),
+                wasNeverReached: !reporters.isEmpty
+                    && peers.allSatisfy { $0.zone != name || $0.lastAnswered == nil })
+        }
     }
 
     // MARK: Time
@@ -238,9 +244,9 @@ struct Cluster {
 
     /// Mutating only so that no call copies the cluster.
     mutating func nextDue() -> Instant? {
-        var due = earlier(acks.nextDue, bootstrap.deadline)
+        var due = earlier(acks.nextDue, startupSync.deadline)
         for peer in peers.indices {
-            due = earlier(due, peers[peer].nextDue(settings, bootstrap, from: zone))
+            due = earlier(due, peers[peer].nextDue(settings, startupSync, from: zone))
         }
         return due
     }

@@ -5,16 +5,18 @@ extension Peer {
     private static let writesForOverlap = 64
     private static let expressMax = 3
 
-    mutating func nextDue(_ settings: ClusterSettings, _ bootstrap: Bootstrap, from zone: String)
+    mutating func nextDue(
+        _ settings: ClusterSettings, _ startupSync: StartupSync, from zone: String
+    )
         -> Instant?
     {
         if round?.records.isEmpty == false || resends.isGathering { return .min }
-        return earlier(syncDue(settings, bootstrap), batchDue(settings, from: zone))
+        return earlier(syncDue(settings, startupSync), batchDue(settings, from: zone))
     }
 
     /// During a long round the peer is still pinged, and asked for heartbeats.
-    mutating func syncDue(_ settings: ClusterSettings, _ bootstrap: Bootstrap) -> Instant? {
-        guard sync == nil, bootstrap.admits(number) else { return nil }
+    mutating func syncDue(_ settings: ClusterSettings, _ startupSync: StartupSync) -> Instant? {
+        guard sync == nil, startupSync.admits(number) else { return nil }
         if let differing { return differing.due }
         return round == nil ? syncDue : lastSync + settings.comparisonInterval
     }

@@ -44,12 +44,12 @@ struct Peer {
     }
 
     /// What the peer has said of its own links, in its last response to `changes`.
-    struct Outlook {
+    struct LinkReport {
         let time: Instant
         /// Whether its calls to this node fail.
-        let missesThisNode: Bool
+        let cannotReachThisNode: Bool
         /// The zones of which it reaches no node.
-        let missedZones: [String]
+        let unreachableZones: [String]
         /// The addresses of the nodes to which its links are not steady.
         let unsteady: [String]
         let isStuttering: Bool
@@ -77,7 +77,7 @@ struct Peer {
     var version = ExchangeVersion.v1
     var capabilities: Capabilities = []
     /// Nil after a failed call, because what the peer has said before is outdated when it returns.
-    var outlook: Outlook?
+    var linkReport: LinkReport?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
     var lacksHeartbeats = true
     var link = PeerLink()
@@ -115,12 +115,12 @@ struct Peer {
     var isReachable: Bool { state == .reachable }
 
     /// Whether the last call has failed.
-    var isMissed: Bool { link.failures > 0 }
+    var hasFailedCall: Bool { link.failures > 0 }
     var lastAnswered: Instant? { link.lastAnswered }
-    var missesThisNode: Bool { outlook?.missesThisNode == true }
+    var cannotReachThisNode: Bool { linkReport?.cannotReachThisNode == true }
 
     /// True also for a bilibili node that is reachable, because it has no lineage.
-    var hasToldLineage: Bool { outlook != nil || isReachable && node == nil }
+    var hasToldLineage: Bool { linkReport != nil || isReachable && node == nil }
 
     /// When the oldest open query for a heartbeat was queued.
     var queriesSince: Instant? {
@@ -136,7 +136,7 @@ struct Peer {
     /// no node, so changes are kept only until the first call fails.
     var keepsChanges: Bool {
         switch state {
-        case .unknown: isMember && !isMissed
+        case .unknown: isMember && !hasFailedCall
         case .reachable, .unreachable, .refusing: isMember
         case .thisNode: false
         }
@@ -201,7 +201,7 @@ struct Peer {
 
     /// The peer is not reachable until it responds again. The next sync is due at `nextTry`.
     mutating func failed(nextTry: Instant, refusedAt: Instant? = nil) -> Transition? {
-        (syncDue, outlook, differing) = (nextTry, nil, nil)
+        (syncDue, linkReport, differing) = (nextTry, nil, nil)
         link.noteFailure(nextTry: nextTry, refusedAt: refusedAt)
         let oldState = state
         state = oldState == .unknown || oldState == .thisNode ? .unknown : .unreachable
@@ -220,7 +220,7 @@ struct Peer {
     }
 
     /// Forgets all that only a node of this project says of itself.
-    mutating func forgetRelease() { (version, capabilities, outlook) = (.v1, [], nil) }
+    mutating func forgetRelease() { (version, capabilities, linkReport) = (.v1, [], nil) }
 
     /// The peer closed a connection: it may be gone, so it is asked at once.
     mutating func hungUp(at now: Instant) {

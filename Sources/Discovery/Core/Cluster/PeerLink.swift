@@ -10,7 +10,7 @@ struct PeerLink {
         let sent: Instant
     }
 
-    private enum Standing: Equatable {
+    private enum Steadiness: Equatable {
         case steady
         /// No work has been delivered since the last failure. Pings prove nothing.
         case unproven(since: Instant)
@@ -46,20 +46,20 @@ struct PeerLink {
     private(set) var isFlapping = false
     /// A link that has never failed is trusted. Otherwise each node of a new cluster would check
     /// every instance.
-    private var standing = Standing.steady
+    private var steadiness = Steadiness.steady
 
     init(_ settings: ClusterSettings = ClusterSettings()) {
         (window, firstWindow) = (settings.batchBytesMax, settings.batchBytesMax)
     }
 
-    var isSteady: Bool { standing == .steady }
-    var isUnproven: Bool { if case .unproven = standing { true } else { false } }
+    var isSteady: Bool { steadiness == .steady }
+    var isUnproven: Bool { if case .unproven = steadiness { true } else { false } }
 
     func wasSettled(at time: Instant) -> Bool { !isFlapping && upSince + Self.settlingTime <= time }
 
     /// Whether what waits for this link can be expected to arrive.
     func makesProgress(at now: Instant) -> Bool {
-        guard case .unproven(let since) = standing else { return lastAnswered != nil }
+        guard case .unproven(let since) = steadiness else { return lastAnswered != nil }
         return now < since + Self.stallTime
     }
 
@@ -92,19 +92,19 @@ struct PeerLink {
         if exchange(&failures, with: 0) > 0 { upSince = now }
         // After a partition the link gets time for its first delivery.
         if isUnproven, now >= (lastAnswered ?? now) + Self.stallTime {
-            standing = .unproven(since: now)
+            steadiness = .unproven(since: now)
         }
         lastAnswered = now
-        guard case .onProbation(let end) = standing else { return }
+        guard case .onProbation(let end) = steadiness else { return }
         if now >= upSince + Self.settlingTime { isFlapping = false }
-        if now >= end { standing = .steady }
+        if now >= end { steadiness = .steady }
     }
 
     /// `refusedAt`: the time of the response, if the peer has given one.
     mutating func noteFailure(nextTry: Instant, refusedAt: Instant? = nil) {
         if lastAnswered != nil {
             if failures == 0 { isFlapping = !isSteady }
-            if !isUnproven { standing = .unproven(since: nextTry) }
+            if !isUnproven { steadiness = .unproven(since: nextTry) }
             narrow()
         }
         failures += 1
@@ -120,7 +120,7 @@ struct PeerLink {
 
     /// Called when records, heartbeats or inquiries of `size` bytes have crossed the link.
     mutating func noteDelivery(of size: Int, by flight: Flight, windowMax: Int, at now: Instant) {
-        if isUnproven { standing = .onProbation(until: now + Self.probation) }
+        if isUnproven { steadiness = .onProbation(until: now + Self.probation) }
         if size < Self.windowMin { noteRoundTrip(of: flight, at: now) }
         // Urgent records share the bandwidth with all that is under way, so that stays short.
         if now - flight.sent > TimeSpan.second + 3 * (roundTrip ?? .zero) {

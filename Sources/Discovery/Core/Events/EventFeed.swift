@@ -1,6 +1,6 @@
 /// Gives readers the events of the cluster, each once.
 ///
-/// A reader waits for a round of the `HistoryExchange` that begins after its request, and until all
+/// A reader waits for a round of the `EventSync` that begins after its request, and until all
 /// that this round has brought is settled. So a response has every change that a reachable node had
 /// acknowledged before the request, with its author.
 struct EventFeed {
@@ -22,7 +22,7 @@ struct EventFeed {
     /// How far before the time of its cursor a reader resumes that comes from another node.
     private static let overlap = TimeSpan.minute
 
-    var history: HistoryExchange
+    var eventSync: EventSync
     private var readers: [Reader] = []
     /// How many readers have not been looked at since the last round, and the earliest deadline.
     private var staleCount = 0
@@ -30,7 +30,7 @@ struct EventFeed {
     private var isRoundWanted = false
     private var lastRound = Instant.longAgo
 
-    init(id: NodeID, at wall: WallTime) { history = HistoryExchange(run: id.rawValue, at: wall) }
+    init(id: NodeID, at wall: WallTime) { eventSync = EventSync(run: id.rawValue, at: wall) }
 
     @inline(__always)
     var isIdle: Bool { readers.isEmpty && !isRoundWanted }
@@ -42,8 +42,8 @@ struct EventFeed {
     }
 
     private func nextRound(eventCount: Int) -> Instant {
-        if history.isRunning { return .max }
-        let isUrgent = isRoundWanted || eventCount > history.settled
+        if eventSync.isRunning { return .max }
+        let isUrgent = isRoundWanted || eventCount > eventSync.settled
         return lastRound + (isUrgent ? Self.pause : Self.idlePause)
     }
 
@@ -57,11 +57,11 @@ struct EventFeed {
         let eventCount = step.journal.events.total
         guard nextRound(eventCount: eventCount) <= step.now else { return nil }
         (isRoundWanted, lastRound) = (false, step.now)
-        return history.beginRound(peerCount: peerCount, eventCount: eventCount)
+        return eventSync.beginRound(peerCount: peerCount, eventCount: eventCount)
     }
 
     mutating func endRound(of members: Set<String>, unheard: [String], in step: inout Step) {
-        history.endRound(of: members, unheard: unheard, in: &step)
+        eventSync.endRound(of: members, unheard: unheard, in: &step)
         staleCount = readers.count
     }
 
@@ -74,7 +74,7 @@ struct EventFeed {
         readers.append(
             Reader(
                 id: id, query: query, permit: batch.places[id], deadline: now.addingSaturated(hold),
-                roundCount: history.roundCount + (history.isRunning ? 2 : 1)))
+                roundCount: eventSync.roundCount + (eventSync.isRunning ? 2 : 1)))
         isRoundWanted = true
     }
 
@@ -90,11 +90,11 @@ struct EventFeed {
     }
 
     /// Called when a peer has left the cluster, and has taken its events along.
-    mutating func noteDeparture(at wall: WallTime) { history.noteLoss(until: wall) }
+    mutating func noteDeparture(at wall: WallTime) { eventSync.noteLoss(until: wall) }
 
     /// Called when the ring has been numbered anew. `hasStored`: the store has had events.
     mutating func restart(hasStored: Bool, in step: inout Step) {
-        history.restart(with: step.journal.events, hasStored: hasStored)
+        eventSync.restart(with: step.journal.events, hasStored: hasStored)
         refuseAll(.refused(.notReady, "this node has just read its store: ask again"), in: &step)
     }
 
@@ -118,21 +118,23 @@ struct EventFeed {
         for reader: inout Reader, _ registry: Registry, work: inout Int, in step: borrowing Step
     ) -> FeedPage? {
         let ring = step.journal.events
-        if reader.eventCount == nil, history.roundCount >= reader.roundCount {
+        if reader.eventCount == nil, eventSync.roundCount >= reader.roundCount {
             reader.eventCount = ring.total
         }
-        guard let eventCount = reader.eventCount, history.settled >= eventCount else { return nil }
+        guard let eventCount = reader.eventCount, eventSync.settled >= eventCount else {
+            return nil
+        }
         var (cursor, hasGap) = resumption(of: reader.query.start, in: step)
         var filter = reader.query.filter
         filter.since = cursor.since
         var matcher = EventMatcher(filter, groups: registry.groups(of: filter.app))
         var events: [Event] = []
-        while cursor.position.number < history.settled, events.count < HistoryPage.eventsMax {
+        while cursor.position.number < eventSync.settled, events.count < PeerEventPage.eventsMax {
             let number = cursor.position.number
             if matcher.matches(ring[number]) { events.append(ring[number]) }
             (cursor.position.number, work) = (number + 1, work - 1)
         }
-        let hasMore = cursor.position.number < history.settled
+        let hasMore = cursor.position.number < eventSync.settled
         events.sort { $0.time < $1.time }
         work -= matcher.instancesVisited
         // `since` selects among past events only. Later ones count whatever their times are.
@@ -144,8 +146,8 @@ struct EventFeed {
         }
         return FeedPage(
             events: events, cursor: cursor, hasGap: hasGap, hasMore: hasMore,
-            unheard: history.unheard, rememberedSince: history.rememberedSince(in: ring),
-            completeSince: min(history.completeSince, step.wall))
+            unheard: eventSync.unheard, rememberedSince: eventSync.rememberedSince(in: ring),
+            completeSince: min(eventSync.completeSince, step.wall))
     }
 
     /// Where a reader goes on in this ring, and whether it may have missed events before that.
@@ -156,15 +158,15 @@ struct EventFeed {
         let oldest = ring.numbers.lowerBound
         func cursor(at number: Int, since: WallTime) -> FeedCursor {
             FeedCursor(
-                position: EventPosition(run: history.run, number: max(number, oldest)),
+                position: EventPosition(run: eventSync.run, number: max(number, oldest)),
                 losses: losses, since: since, time: since)
         }
         switch start {
-        case .end: return (cursor(at: history.settled, since: .min), false)
+        case .end: return (cursor(at: eventSync.settled, since: .min), false)
         case .ago(let length): return resumption(of: .since(step.wall - length), in: step)
         case .since(let time): return (cursor(at: oldest, since: time), time < ring.forgottenUntil)
         case .cursor(let old, _):
-            guard old.position.run == history.run, old.position.number <= ring.total else {
+            guard old.position.run == eventSync.run, old.position.number <= ring.total else {
                 return (cursor(at: oldest, since: max(old.since, old.time - Self.overlap)), true)
             }
             let hasGap = old.position.number < oldest || old.losses != losses

@@ -18,7 +18,7 @@ struct EventSurvey {
         ring.events(from: 0).sorted { ($0.time, $0.version) < ($1.time, $1.version) }
     }
 
-    /// Adds what a peer remembers, the latest first, by the rules of `HistoryExchange`.
+    /// Adds what a peer remembers, the latest first, by the rules of `EventSync`.
     mutating func add(
         _ events: some BidirectionalCollection<Event>, from peer: UInt64, _ registry: Registry
     ) {

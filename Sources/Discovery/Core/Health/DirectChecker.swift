@@ -314,8 +314,8 @@ struct DirectChecker {
             if last.streak > 0 { return 250 * TimeSpan.millisecond }
             if last.outcome != .passed, isNew(entry, now) { return 3 * TimeSpan.second }
             // The end of a partition brings a permanent instance back without any heartbeat.
-            let isMissed = entry.timeout.map { now.monotonic - $0.began < ceiling } == true
-            return entry.role == .permanent && entry.isOwnCheck && isMissed
+            let isRecentTimeout = entry.timeout.map { now.monotonic - $0.began < ceiling } == true
+            return entry.role == .permanent && entry.isOwnCheck && isRecentTimeout
                 ? 5 * TimeSpan.second : usual
         }
         // The checking node keeps its pace up to the ceiling, to notice the end of a partition.

@@ -30,8 +30,8 @@ struct LostZones {
     mutating func noteChange(at now: Instant) { nextDue = now }
 
     /// Returns whether the liveness of instances may have changed.
-    mutating func update(_ zones: [Unreached], missesPeer: Bool, at now: Instant) -> Bool {
-        nextDue = missesPeer ? now + TimeSpan.second : nil
+    mutating func update(_ zones: [Unreached], hasUnreachablePeer: Bool, at now: Instant) -> Bool {
+        nextDue = hasUnreachablePeer ? now + TimeSpan.second : nil
         let old = unreachedSince
         unreachedSince = Dictionary(
             uniqueKeysWithValues: zones.map {

@@ -14,7 +14,7 @@ struct Roster {
         /// A node that keeps a `ZoneResultLog` also reads those of the other zones.
         var hasZoneResultLog = false
         /// The zones of which the node reaches no node.
-        var missedZones: [UInt64] = []
+        var unreachableZones: [UInt64] = []
     }
 
     /// The cluster at one moment.
@@ -157,7 +157,7 @@ struct Roster {
     }
 
     private func mayRelay(_ member: Member, _ zone: UInt64) -> Bool {
-        member.checksIndirectly && member.id != ownID && !member.missedZones.contains(zone)
+        member.checksIndirectly && member.id != ownID && !member.unreachableZones.contains(zone)
     }
 
     /// The nodes outside the panel that must be told of its findings, because they read no log.
@@ -165,7 +165,8 @@ struct Roster {
         if panel.isRelayed { return [] }
         guard panel.isLocal else { return members.filter { !panel.members.contains($0) } }
         return members.filter {
-            $0.zone != entry.zone && (!$0.hasZoneResultLog || $0.missedZones.contains(entry.zone))
+            $0.zone != entry.zone
+                && (!$0.hasZoneResultLog || $0.unreachableZones.contains(entry.zone))
         }
     }
 

@@ -7,7 +7,7 @@ extension Leases {
         var (all, neverRenewed) = (SelfPreservation.Numbers(), SelfPreservation.Numbers())
         var lapsed = 0
         for (slot, lease) in leases.enumerated() where lease.state != .none {
-            let expected = lease.exemption == nil ? 1 : 0
+            let expected = lease.uncounted == nil ? 1 : 0
             let overdue = lease.state == .fresh ? 0 : expected
             all.expected += expected
             all.overdue += overdue
@@ -27,7 +27,7 @@ extension Leases {
         precondition(held.count { $0.state != .fresh } == lateCount, "late leases miscounted")
         precondition(zones.reduce(0) { $0 + $1.count } == held.count, "members miscounted")
         let unproven = held.count {
-            $0.state != .fresh && $0.lateness == .timely && $0.exemption == nil
+            $0.state != .fresh && $0.lateness == .timely && $0.uncounted == nil
         }
         precondition(
             zones.reduce(0) { $0 + $1.unproven.all.overdue } == unproven, "unproven miscounted")

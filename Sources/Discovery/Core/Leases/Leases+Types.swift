@@ -18,7 +18,7 @@ extension Leases {
         var zone: UInt16 = 0
         var state = State.none
         var hasRenewed = false
-        var exemption: Exemption?
+        var uncounted: UncountedReason?
         var claim = Claim.nothing
         /// Whether the instance has been in `newlyQuiet` since its last renewal.
         var isQuiet = false

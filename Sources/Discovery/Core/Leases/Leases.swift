@@ -2,7 +2,7 @@
 ///
 /// An instance is looked at only when its lease could have run out. It is `fresh`, then `overdue`
 /// (renewals were missed), then `lapsed` (evicted unless many are late), then `expired` (evicted
-/// however many are late). One with an `Exemption` is counted nowhere, and evicted when it lapses.
+/// however many are late). One with an `UncountedReason` is counted nowhere, and evicted when it lapses.
 struct Leases {
     let settings: NodeSettings
     private(set) var heartbeats: Heartbeats
@@ -114,7 +114,7 @@ struct Leases {
         if isPermanent { permanents.insert(slot) }
         // The renewals of a permanent instance matter only to a TTL check.
         if isPermanent, declared.renewalInterval == nil { return }
-        defer { if isPermanent { setExemption(.permanent, of: slot) } }
+        defer { if isPermanent { setUncounted(.permanent, of: slot) } }
         if let length = declared.leaseLength { lengths[slot] = length }
         heartbeats.track(slot, from: renewed, isHere: isHere)
         while leases.count <= Int(slot) { leases.append(Lease()) }
@@ -182,7 +182,7 @@ struct Leases {
         change(slot) { $0.state = .fresh }
         lateCount -= 1
         overdue.remove(slot)
-        if leases[index].exemption == .replaced { setExemption(nil, of: slot) }
+        if leases[index].uncounted == .replaced { setUncounted(nil, of: slot) }
     }
 
     /// Renews one TTL check, and no lease. Returns whether the heartbeat is news.
@@ -195,11 +195,11 @@ struct Leases {
     private mutating func noteFirstRenewal(of slot: Slot) { change(slot) { $0.hasRenewed = true } }
 
     /// Takes the instance out of self-preservation and the budget; nil puts it back.
-    mutating func setExemption(_ exemption: Exemption?, of slot: Slot) {
+    mutating func setUncounted(_ uncounted: UncountedReason?, of slot: Slot) {
         let old = leases[Int(slot)]
-        change(slot) { $0.exemption = exemption }
+        change(slot) { $0.uncounted = uncounted }
         if old.state != .fresh { markTroubled(Int(old.zone)) }
-        if exemption != nil, old.state.rawValue >= State.lapsed.rawValue {
+        if uncounted != nil, old.state.rawValue >= State.lapsed.rawValue {
             unprotected.append(Lapse(slot: slot, renewed: heartbeats[slot].time))
         }
     }
@@ -215,7 +215,7 @@ struct Leases {
     /// Changes all the numbers that the instance is counted in.
     private mutating func count(_ slot: Slot, by difference: Int) {
         let lease = leases[Int(slot)]
-        if lease.exemption != nil { return }
+        if lease.uncounted != nil { return }
         func add(to numbers: inout SelfPreservation.Numbers) {
             numbers.expected += difference
             if lease.state != .fresh { numbers.overdue += difference }
@@ -304,7 +304,7 @@ struct Leases {
     mutating func nextEviction(at now: Instant) -> Slot? {
         if lapsedCount == 0 || now < stability.evictsFrom || !isCounted(at: now) { return nil }
         while let lapse = unprotected.popFirst() {
-            let isExempt = leases[Int(lapse.slot)].exemption != nil
+            let isExempt = leases[Int(lapse.slot)].uncounted != nil
             if isExempt, Leases.isValid(lapse, leases, heartbeats) { return lapse.slot }
         }
         dropRenewed(from: \.expired)
@@ -379,7 +379,7 @@ struct Leases {
                 zones[zone].lapsed.removeAll { !Leases.isValid($0, leases, heartbeats) }
             }
             zones[zone].lapsed.append(lapse)
-            if leases[index].exemption != nil { unprotected.append(lapse) }
+            if leases[index].uncounted != nil { unprotected.append(lapse) }
         }
         if age < settings.protectionCeiling {
             wheel.schedule(slot.index, at: renewed.addingSaturated(settings.protectionCeiling))

@@ -49,7 +49,8 @@ struct SuccessorDetector {
 
     /// Called when the instance has renewed, unless `isIdle`. Exempts its predecessors.
     mutating func noteRenewal(
-        of slot: Slot, _ registry: borrowing Registry, _ leases: inout Leases, missesPeer: Bool,
+        of slot: Slot, _ registry: borrowing Registry, _ leases: inout Leases,
+        hasUnreachablePeer: Bool,
         in step: inout Step
     ) {
         // A renewal that has waited at another node, or for the end of a pause, shows no life.
@@ -60,7 +61,9 @@ struct SuccessorDetector {
         if age > 3 * lease { return leases.setClaim(.nothing, of: slot) }
         takeAddresses(for: slot, registry, &leases, in: &step)
         if leases[slot].claim == .addressOrPlace {
-            takePlace(for: slot, age: age, missesPeer: missesPeer, registry, &leases, in: &step)
+            takePlace(
+                for: slot, age: age, hasUnreachablePeer: hasUnreachablePeer, registry, &leases,
+                in: &step)
         }
     }
 
@@ -79,7 +82,7 @@ struct SuccessorDetector {
                 let isTwin = isSibling && overdue.content.hasSameAddresses(as: new.content)
                 if isolatesApps, !isSibling { break }
                 if !isTwin, vacancies.isShared(address, in: leases) { break }
-                leases.setExemption(.replaced, of: old)
+                leases.setUncounted(.replaced, of: old)
                 step.log(.superseded(overdue.key, by: new.key))
                 if isSibling { leases.setClaim(.address, of: slot) }
             }
@@ -89,7 +92,7 @@ struct SuccessorDetector {
     /// The likely predecessor fell silent around the newcomer's start. One that was overdue by then
     /// may be behind a partition, so it waits until no other has ended for two leases.
     private mutating func takePlace(
-        for slot: Slot, age: TimeSpan, missesPeer: Bool, _ registry: borrowing Registry,
+        for slot: Slot, age: TimeSpan, hasUnreachablePeer: Bool, _ registry: borrowing Registry,
         _ leases: inout Leases, in step: inout Step
     ) {
         let new = registry[slot]
@@ -99,7 +102,8 @@ struct SuccessorDetector {
         if old == nil, age >= 2 * lease { old = vacancies.first(at: home, in: leases) }
         guard let old, new.ownStatus == .up else { return }
         // A peer may still get its heartbeats. If not, that peer finds the successor.
-        let mayLackHeartbeats = missesPeer || leases.mayBeCatchingUp(with: old, at: step.now)
+        let mayLackHeartbeats =
+            hasUnreachablePeer || leases.mayBeCatchingUp(with: old, at: step.now)
         if mayLackHeartbeats, !leases.heartbeats[old].isHere { return }
         let (predecessor, renewed) = (registry[old], registry.slots[Int(old)].renewed)
         // Instances that started within a lease of each other are one generation: an overlap
@@ -110,7 +114,7 @@ struct SuccessorDetector {
         leases.setClaim(.address, of: slot)
         let since = renewed - overlap
         if vacancies.takeDeparture(from: home, since: since) { return }
-        leases.setExemption(.replaced, of: old)
+        leases.setUncounted(.replaced, of: old)
         step.log(.superseded(predecessor.key, by: new.key))
     }
 

@@ -98,6 +98,6 @@ struct Vacancies {
     private static func isValid(_ entry: Entry, _ leases: Leases) -> Bool {
         let lease = leases[entry.slot]
         return leases.isOverdue(entry.slot) && leases.heartbeats[entry.slot].time == entry.renewed
-            && lease.exemption == nil
+            && lease.uncounted == nil
     }
 }

@@ -34,7 +34,7 @@ package enum Note: Sendable {
     /// that cancel. The instance stays, and gets a new version.
     case survivedCancel(Instance)
     /// The instance was evicted `age` after its last renewal.
-    case evicted(InstanceKey, age: TimeSpan, exemption: Exemption?)
+    case evicted(InstanceKey, age: TimeSpan, uncounted: UncountedReason?)
     /// A newer instance has replaced this overdue one, which goes when its lease ends.
     case superseded(InstanceKey, by: InstanceKey)
     /// Another node had evicted the instance, so this one did too, `age` after the

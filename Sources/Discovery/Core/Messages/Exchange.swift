@@ -14,7 +14,7 @@ package enum Exchange: Equatable, Sendable {
     case events(EventQuery)
     /// Asks for the receiver's next events. The sender names how far it has those of each node,
     /// because several nodes may be behind one address.
-    case history([EventPosition])
+    case eventSync([EventPosition])
     case consumers(ConsumerFilter)
     /// Only for a node with `Capabilities.witness`.
     case checkRequests([IndirectCheckRequest])
@@ -42,7 +42,7 @@ package enum ExchangeReply: Equatable, Sendable {
     case entries(Differences)
     /// The latest first.
     case events([Event])
-    case history(HistoryPage)
+    case eventSync(PeerEventPage)
     case consumers(ConsumerPage)
     case checkResponses([IndirectCheckResponse])
     case zoneResults(ZoneResultPage)
@@ -120,7 +120,7 @@ package struct ChangesReply: Equatable, Sendable {
     /// The addresses of the nodes that the responder calls in vain, if it has checks.
     package var missed: [String] = []
     /// The zones of which the responder reaches no node.
-    package var missedZones: [String] = []
+    package var unreachableZones: [String] = []
     /// The addresses of the nodes to which the responder's links are not steady.
     package var unsteady: [String] = []
     /// Whether the responder is paused again and again, and so gives up its duties.

@@ -9,7 +9,7 @@ package struct EventPosition: Equatable, Sendable {
 }
 
 /// The next events of a peer.
-package struct HistoryPage: Equatable, Sendable {
+package struct PeerEventPage: Equatable, Sendable {
     package static let eventsMax = 1_000
 
     package var events: [Event] = []

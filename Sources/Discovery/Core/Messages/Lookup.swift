@@ -88,7 +88,7 @@ package struct LookupResult: Sendable {
     /// False while the node may lack instances, so that finding none means nothing.
     package var isComplete = true
     /// Whether a node that this one cannot reach may know more.
-    package var missesPeer = false
+    package var hasUnreachablePeer = false
     /// Until when no reader may be told that nothing was found, monotonic; see `Readiness`.
     package var withholdsEmptyUntil = Instant.min
     package var wall = WallTime(0)

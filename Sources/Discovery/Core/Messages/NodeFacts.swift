@@ -2,7 +2,7 @@
 package struct NodeFacts: Sendable {
     package let report: NodeReport
     /// Whether a copy of the registry is still arriving.
-    package let isCopying: Bool
+    package let isTransferring: Bool
     /// False while providers may still have to register again after an empty start.
     package let holdsAll: Bool
     /// This node, and then its peers of all zones.

@@ -168,7 +168,7 @@ extension Node {
     ) {
         let (old, app) = (registry[slot], registry.app(of: slot))
         let isLasting = isLasting || leases.isPermanent(slot)
-        if leases[slot].exemption == nil { successors.noteDeparture(of: old.key, at: step.moment) }
+        if leases[slot].uncounted == nil { successors.noteDeparture(of: old.key, at: step.moment) }
         registry.indexIDs(of: slot, from: old.content, to: nil, at: step.wall)
         registry.remove(slot)
         reviews.noteChange(of: slot, in: app, at: step.now)

@@ -51,10 +51,10 @@ extension Node {
     private mutating func hold(_ crash: CrashReports.Report, on slot: Slot, in step: inout Step) {
         let (instance, failure) = (registry[slot], crash.failure)
         crashes.hold(crash, on: instance.key, at: slot)
-        if leases[slot].exemption == nil {
+        if leases[slot].uncounted == nil {
             successors.noteDeparture(of: instance.key, at: step.moment)
         }
-        leases.setExemption(.crashed, of: slot)
+        leases.setUncounted(.crashed, of: slot)
         commit(.crash(failure), to: slot, in: &step)
         reviewLiveness(of: slot, in: &step)
         step.log(.critical(instance.key, failure))
@@ -81,7 +81,7 @@ extension Node {
     mutating func dropReport(on slot: Slot, in step: inout Step) {
         guard crashes.dropReport(on: slot) else { return }
         let instance = registry[slot]
-        leases.setExemption(instance.key.isOfNode ? .node : nil, of: slot)
+        leases.setUncounted(instance.key.isOfNode ? .node : nil, of: slot)
         commit(.crash(nil), to: slot, in: &step)
         step.log(.recovered(instance.key))
     }

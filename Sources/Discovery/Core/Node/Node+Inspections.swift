@@ -14,7 +14,7 @@ extension Node {
             app: app.map { watches.view($0, nil, InstanceStatus.up.mask, nil, &registry, at: now) },
             inspected: key.map { InspectedApp(key: $0, zones: zones) },
             heartbeatAges: zones.flatMap(\.slots).map { heartbeats.age(of: $0, at: now) },
-            unheard: feed.history.unheard, ring: step.journal.events)
+            unheard: feed.eventSync.unheard, ring: step.journal.events)
         return .inspection(inspection, listsApps ? view(of: env, at: now) : nil)
     }
 

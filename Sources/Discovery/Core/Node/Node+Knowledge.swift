@@ -88,7 +88,7 @@ extension Node {
         restoration.knowledge = .joined
     }
 
-    mutating func noteBootstrapEnded(in step: inout Step) {
+    mutating func noteStartupSyncEnded(in step: inout Step) {
         let knowledge = restoration.knowledge
         if knowledge == .empty, store.isOn, !cluster.reachesNodeOfThisProject {
             restoration.knowledge = .founding
@@ -107,7 +107,7 @@ extension Node {
     mutating func noteCaughtUp(with peer: PeerIndex) {
         guard restoration.knowledge.wantsTombstones else { return }
         if cluster.hasHistory(peer) {
-            restoration.knowledge = .copied
+            restoration.knowledge = .transferred
         } else if !restoration.hasHistory, store.isOn {
             restoration.knowledge = .founding
         }
@@ -155,7 +155,7 @@ extension Node {
             now: step.moment, makeAttachment: registry.makeAttachment,
             scheduleFormat: registry.traffic.format)
         (next.cluster, next.store, next.pauses, next.feed) = (cluster, store, pauses, feed)
-        (next.backlogs, next.surveys, next.consumers) = (backlogs, surveys, consumers)
+        (next.workQueues, next.surveys, next.consumers) = (workQueues, surveys, consumers)
         (next.permissions, next.registry.traffic.files) = (permissions, registry.traffic.files)
         next.restoration = Restoration(began: restoration.began)
         next.restoration.writesSince = restoration.writesSince

@@ -26,7 +26,7 @@ extension Node {
 
     mutating func findPredecessors(of slot: Slot, in step: inout Step) {
         successors.noteRenewal(
-            of: slot, registry, &leases, missesPeer: cluster.missesPeer, in: &step)
+            of: slot, registry, &leases, hasUnreachablePeer: cluster.hasUnreachablePeer, in: &step)
     }
 
     /// Gives the lease the zone whose link its heartbeats depend on, for its horizon and for
@@ -103,7 +103,7 @@ extension Node {
         while budget > 0, let slot = leases.nextEviction(at: step.now) {
             budget -= 1
             let (instance, age) = (registry[slot], leases.heartbeats.age(of: slot, at: step.now))
-            step.log(.evicted(instance.key, age: age, exemption: leases[slot].exemption))
+            step.log(.evicted(instance.key, age: age, uncounted: leases[slot].uncounted))
             evict(slot, version: instance.version, in: &step)
         }
         leases.endEvictions(isInterrupted: budget == 0)
@@ -131,7 +131,7 @@ extension Node {
     mutating func evict(_ slot: Slot, version: RecordVersion, in step: inout Step) {
         step.journal.statistics.evictions += 1
         let (key, now) = (registry[slot].key, step.now)
-        let isReplaced = leases[slot].exemption == .replaced
+        let isReplaced = leases[slot].uncounted == .replaced
         step.record(
             .evicted, key, version: version,
             origin: leases.heartbeats[slot].isHere ? own.origin : [],

@@ -67,10 +67,10 @@ extension Node {
     mutating func reviewLostZones(in step: inout Step) {
         let zones = cluster.unreachedZones()
         // The responses say which zones the peers miss.
-        if !cluster.missedZones.isEmpty {
+        if !cluster.unreachableZones.isEmpty {
             cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
         }
-        if lostZones.update(zones, missesPeer: cluster.missesPeer, at: step.now) {
+        if lostZones.update(zones, hasUnreachablePeer: cluster.hasUnreachablePeer, at: step.now) {
             livenessSweep.begin(count: registry.slots.count)
         }
     }

@@ -6,7 +6,9 @@ extension Node {
     ) -> LookupResult {
         var result = LookupResult()
         result.isComplete = !watches.readiness.isProtected && !cluster.address.isEmpty
-        (result.missesPeer, result.wall) = (cluster.missesPeer, cluster.wall(at: pauses.lastStep))
+        (result.hasUnreachablePeer, result.wall) = (
+            cluster.hasUnreachablePeer, cluster.wall(at: pauses.lastStep)
+        )
         var slots: [Slot] = []
         switch lookup {
         case .app(let keys):
@@ -86,12 +88,12 @@ extension Node {
             if !own.isEmpty, search.query.purpose == .other {
                 let all = registry.allServices(search, isLocal: true, admits)
                 result.hasSiblings = all.contains { [registry] other in
-                    !own.contains { $0 == other || registry.isCopy(other, of: $0, search) }
+                    !own.contains { $0 == other || registry.isDuplicate(other, of: $0, search) }
                 }
             }
             if !own.isEmpty { return own }
             return registry.foreignServices(
-                search, judgesDeath: !result.missesPeer, at: result.wall, admits)
+                search, judgesDeath: !result.hasUnreachablePeer, at: result.wall, admits)
         }
         let entries = checks.entries
         let (same, replaced, elsewhere) = registry.predecessors(
@@ -134,7 +136,8 @@ extension Node {
     /// Called when checks have turned critical. A register could not tell yet that the service had
     /// gone from its old address, or from its old zone; now that shows.
     mutating func removeIfSucceeded(_ slot: Slot, in step: inout Step) {
-        guard let entry = checks.entries.entry(of: slot), entry.hasFailed, !cluster.missesPeer,
+        guard let entry = checks.entries.entry(of: slot), entry.hasFailed,
+            !cluster.hasUnreachablePeer,
             let new = registry.successor(of: slot, inAnyZone: entry.hasTTL)
         else { return }
         let age = step.wall - registry[new].registered

@@ -32,7 +32,7 @@ extension Node {
         let arrivals = living.map { $0.upSince > silentSince ? $0.upSince : $0.registered }
         guard let arrival = arrivals.min() else { return }
         let waited = step.wall - max(arrival, registry[slot].registered)
-        if cluster.missesPeer, waited < checks.ceiling { return }
+        if cluster.hasUnreachablePeer, waited < checks.ceiling { return }
         if entry.checks.allSatisfy({ waited >= $0.interval }) {
             checks.removeForGood(slot, because: "a newer machine has its address", in: &step)
         }

@@ -15,7 +15,7 @@ extension Node {
             let packed = batch.bytes.copy(cancellation.key)
             let key = packed.isEmpty ? nil : InstanceKey(packed: packed)
             step.acting(for: cancellation.author) { cancel(id, key, cancellation, in: &$0) }
-        case .set(let request): backlogs.sets.add(request, for: id, of: batch)
+        case .set(let request): workQueues.sets.add(request, for: id, of: batch)
         case .drain(let request): step.acting(for: request.author) { drain(id, request, in: &$0) }
         case .steer(let request): queue(request, for: id, of: batch, in: &step)
         case .rules(let app):
@@ -34,8 +34,8 @@ extension Node {
         case .status:
             let facts = facts(step.journal.statistics, at: step.moment)
             step.respond(to: id, .status(facts))
-        case .why(let query): backlogs.questions.add(.why(query), for: id, of: batch)
-        case .consumers(let query): backlogs.questions.add(.consumers(query), for: id, of: batch)
+        case .why(let query): workQueues.questions.add(.why(query), for: id, of: batch)
+        case .consumers(let query): workQueues.questions.add(.consumers(query), for: id, of: batch)
         case .events(let query):
             if watches.isStopping { return step.respond(to: id, Self.stopping) }
             feed.add(query, for: id, of: batch, at: step.now)
@@ -80,40 +80,40 @@ extension Node {
         case .zoneResults(let query):
             let page = checks.respond(to: query, registry, leases.heartbeats, at: step.now)
             return page.map(ExchangeReply.zoneResults) ?? .later
-        case .entries(let entries): backlogs.entries.add((entries, version), for: id, of: batch)
+        case .entries(let entries): workQueues.entries.add((entries, version), for: id, of: batch)
         case .events(let query):
-            backlogs.questions.add(.peerEvents(query, version), for: id, of: batch)
-        case .history(let positions):
-            backlogs.questions.add(.peerHistory(positions, version), for: id, of: batch)
+            workQueues.questions.add(.peerEvents(query, version), for: id, of: batch)
+        case .eventSync(let positions):
+            workQueues.questions.add(.eventSync(positions, version), for: id, of: batch)
         case .consumers(let filter):
-            backlogs.questions.add(.peerConsumers(filter, version), for: id, of: batch)
+            workQueues.questions.add(.peerConsumers(filter, version), for: id, of: batch)
         }
         return nil
     }
 
     mutating func workOffBacklogs(in step: inout Step) {
         var cost = 0
-        while cost < Backlogs.bytesPerStep, let (id, request, _) = backlogs.sets.next() {
+        while cost < WorkQueues.bytesPerStep, let (id, request, _) = workQueues.sets.next() {
             step.acting(for: request.author) { cost += set(id, request, in: &$0) }
         }
         cost = 0
-        while cost < Backlogs.bytesPerStep, let (id, request, _) = backlogs.entries.next() {
+        while cost < WorkQueues.bytesPerStep, let (id, request, _) = workQueues.entries.next() {
             let differences = records.differences(
                 from: request.entries, bytesMax: settings.cluster.replyBytesMax,
                 withEvictions: !pauses.isJustOver(at: step.now), at: step.now)
             step.respond(to: id, .exchanged(.entries(differences), request.version))
-            cost += request.entries.instances.count * Backlogs.bytesPerLookUp
+            cost += request.entries.instances.count * WorkQueues.bytesPerLookUp
             cost += differences.records.reduce(0) { $0 + $1.sizeEstimate }
         }
         // A search of all events or consumers takes up to a millisecond.
         for _ in 0..<2 {
-            guard let (id, question, permit) = backlogs.questions.next() else { break }
+            guard let (id, question, permit) = workQueues.questions.next() else { break }
             answer(question, for: id, permit: permit, in: &step)
         }
     }
 
     private mutating func answer(
-        _ question: Backlogs.Question, for id: RequestID, permit: (any Sendable)?,
+        _ question: WorkQueues.Question, for id: RequestID, permit: (any Sendable)?,
         in step: inout Step
     ) {
         switch question {
@@ -125,9 +125,9 @@ extension Node {
         case .peerEvents(let query, let version):
             let events = EventSurvey.events(query, in: step.journal.events, registry)
             step.respond(to: id, .exchanged(.events(events), version))
-        case .peerHistory(let positions, let version):
-            let page = feed.history.page(after: positions, of: step.journal.events)
-            step.respond(to: id, .exchanged(.history(page), version))
+        case .eventSync(let positions, let version):
+            let page = feed.eventSync.page(after: positions, of: step.journal.events)
+            step.respond(to: id, .exchanged(.eventSync(page), version))
         case .peerConsumers(let filter, let version):
             let page = consumerPage(filter, at: step.moment)
             step.respond(to: id, .exchanged(.consumers(page), version))

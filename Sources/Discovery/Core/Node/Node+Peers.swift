@@ -12,9 +12,9 @@ extension Node {
         for peer in peers where cluster.hasRound(with: peer) {
             continueRound(with: peer, in: &step)
         }
-        if cluster.finishBootstrap(instances: registry.instanceCount, in: &step) {
+        if cluster.finishStartupSync(instances: registry.instanceCount, in: &step) {
             watches.readiness.notePortOpen(at: step.now)
-            noteBootstrapEnded(in: &step)
+            noteStartupSyncEnded(in: &step)
         }
         if !watches.readiness.isComplete(at: step.now) {
             watches.readiness.isInStepWithPeers = cluster.isInStep
@@ -77,7 +77,8 @@ extension Node {
         if store.isOn { queueChanges(areCopied: step.input.isCatchUp, at: step.now) }
         step.input.isCatchUp = false
         defer {
-            watches.readiness.noteCopy(until: cluster.copyDeadline(at: step.now), at: step.now)
+            watches.readiness.noteTransfer(
+                until: cluster.transferDeadline(at: step.now), at: step.now)
         }
         guard cluster.mayContinueRound(with: peer),
             cluster.continueRound(with: peer, records, in: &step)

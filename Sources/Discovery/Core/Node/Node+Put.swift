@@ -53,7 +53,7 @@ extension Node {
             hasRenewed: record.age >= TimeSpan.second, isHere: record.origin == own.origin,
             claim: isAhead ? .nothing : .addressOrPlace)
         placeLease(of: slot)
-        if key.isOfNode { leases.setExemption(.node, of: slot) }
+        if key.isOfNode { leases.setUncounted(.node, of: slot) }
         if !spec.declaresNothing {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
         }

@@ -6,7 +6,7 @@ extension Node {
     /// Whether the node does not listen yet.
     package var isJoining: Bool { cluster.address.isEmpty }
     package var isProtectedAtStart: Bool { watches.readiness.isProtected }
-    package var isCopying: Bool { watches.readiness.isCopying }
+    package var isTransferring: Bool { watches.readiness.isTransferring }
     package var isSelfPreserving: Bool { leases.isSelfPreserving }
 
     // MARK: Sizes
@@ -26,7 +26,7 @@ extension Node {
                 + registry.amendments.count * 250 + removals.byteCount
                 + successors.byteCount + checks.byteCount + openPorts.byteCount
                 + registry.externalIDs.byteCount + cluster.byteCount + leases.overdue.byteCount
-                + registry.historyCount * History.entryBytes + registry.changeLog.byteCount
+                + registry.deltaLogCount * DeltaLog.entryBytes + registry.changeLog.byteCount
         }
     }
 
@@ -118,7 +118,7 @@ extension Node {
 
     func facts(_ statistics: NodeStatistics, at now: Moment) -> NodeFacts {
         NodeFacts(
-            report: report(statistics, at: now), isCopying: isCopying,
+            report: report(statistics, at: now), isTransferring: isTransferring,
             holdsAll: watches.readiness.holdsAll(at: now.monotonic),
             entries: cluster.nodes(ofAllZones: true),
             registered: held(watches.nodesAppKey)?.instances ?? [],

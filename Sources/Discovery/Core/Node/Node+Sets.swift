@@ -7,7 +7,7 @@ extension Node {
             step.respond(to: id, .tooFarAhead("set_timestamp"))
             return 0
         }
-        var cost = request.changes.count * Backlogs.bytesPerLookUp
+        var cost = request.changes.count * WorkQueues.bytesPerLookUp
         switch plans(for: request, &cost, in: step) {
         case .refused(let rejection): step.respond(to: id, rejection)
         case .made(let plans):
@@ -58,7 +58,7 @@ extension Node {
             // A new version needs a new digest, which is computed from all bytes.
             cost += old.content.packed.count
             if change.metadata != .unchanged {
-                cost += old.content.metadataSize.entries * Backlogs.bytesPerLookUp
+                cost += old.content.metadataSize.entries * WorkQueues.bytesPerLookUp
             }
             guard cost <= Node.setCostMax else {
                 return .refused(

@@ -5,12 +5,12 @@ extension Node {
     mutating func saveDue(eventCount: Int) -> Instant? {
         guard store.isOn, cluster.hasStarted else { return nil }
         // A file that the seeds refuse is set aside as it was found.
-        if restoration.knowledge.unconfirmed != nil, cluster.isBootstrapping, !isStopping {
+        if restoration.knowledge.unconfirmed != nil, cluster.isInStartupSync, !isStopping {
             return nil
         }
         return store.nextDue(
             eventCount: eventCount, isStopping: watches.isStopping,
-            isCopying: watches.readiness.isCopying)
+            isTransferring: watches.readiness.isTransferring)
     }
 
     /// `areCopied`: the changed instances come from a peer that this node catches up with.
@@ -35,7 +35,7 @@ extension Node {
             head.label?.unconfirmedSince = time
             head.label?.cluster = restoration.formerName ?? settings.clusterName
         }
-        head.isCaughtUp = restoration.knowledge == .copied
+        head.isCaughtUp = restoration.knowledge == .transferred
         store.save(
             records, head: head, holdsAll: watches.readiness.holdsAll(at: step.now), in: &step)
     }

@@ -7,8 +7,8 @@ struct Survey {
         case consumers(RequestID, ConsumerReport)
         /// `latest`: the latest version of the split that a peer has sent.
         case splitUpdate(TrafficPreview, latest: RecordVersion)
-        /// A round of the `HistoryExchange`.
-        case history
+        /// A round of the `EventSync`.
+        case eventSync
     }
 
     var subject: Subject
@@ -30,7 +30,7 @@ struct Survey {
         switch subject {
         case .why: peer.gaps.contains(.exchange)
         case .splitUpdate(let preview, _): peer.lacks(.init(keeping: preview.request.subject.key))
-        case .consumers, .history: false
+        case .consumers, .eventSync: false
         }
     }
 }
@@ -72,9 +72,9 @@ extension Node {
             let versions = differences.records.filter { $0.key == preview.request.subject.key }
                 .map(\.version).filter { !step.isTooFarAhead($0) }
             survey.subject = .splitUpdate(preview, latest: versions.reduce(latest, max))
-        case (.history, .answered(.history(let page))):
-            guard feed.history.take(page, from: address, registry, in: &step) else { break }
-            if let query = feed.history.nextQuery(eventCount: step.journal.events.total),
+        case (.eventSync, .answered(.eventSync(let page))):
+            guard feed.eventSync.take(page, from: address, registry, in: &step) else { break }
+            if let query = feed.eventSync.nextQuery(eventCount: step.journal.events.total),
                 let next = cluster.ask(address, query, in: &step)
             {
                 survey.missing[next] = address
@@ -96,9 +96,9 @@ extension Node {
             report.unheard = unheard
             watches.respond(to: id, permit: survey.permit) { [report] in .consumers(report, $0) }
         case .splitUpdate(var preview, let latest):
-            preview.missesPeer = !unheard.isEmpty
+            preview.hasUnreachablePeer = !unheard.isEmpty
             continueUpdate(preview, latestAtPeers: latest, in: &step)
-        case .history: feed.endRound(of: survey.members, unheard: unheard, in: &step)
+        case .eventSync: feed.endRound(of: survey.members, unheard: unheard, in: &step)
         }
     }
 }

@@ -200,7 +200,7 @@ extension Node {
         let stored = key.flatMap { registry.find($0) }
         if let stored, stored == own.slot { return step.respond(to: id, .ownInstance) }
         if let key, stored == nil, !key.isOfNode,
-            cluster.missesPeer || removals.lastRecord(of: key, at: step.now) != nil
+            cluster.hasUnreachablePeer || removals.lastRecord(of: key, at: step.now) != nil
         {
             keys.append(key)
         }

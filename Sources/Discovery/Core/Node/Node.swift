@@ -37,7 +37,7 @@ package struct Node {
     var feed: EventFeed
     var consumers: ConsumerTable
     var emptiedApps = EmptiedApps()
-    var backlogs = Backlogs()
+    var workQueues = WorkQueues()
     var reviews = TrafficReviews()
     /// The traffic rules that wait to be carried out.
     var previews: [TrafficPreview] = []
@@ -105,7 +105,7 @@ package struct Node {
             apply(input, batch, in: &step)
         }
         step.input.age = .zero
-        if !backlogs.isEmpty { workOffBacklogs(in: &step) }
+        if !workQueues.isEmpty { workOffBacklogs(in: &step) }
         if !previews.isEmpty { advancePreviews(in: &step) }
         var reviewWork = TrafficReviews.workPerStep
         if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
@@ -147,7 +147,7 @@ package struct Node {
         if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
         if !feed.isIdle {
             if let query = feed.beginRoundIfDue(peerCount: cluster.peerCount, in: step) {
-                survey(.history, asking: query, in: &step)
+                survey(.eventSync, asking: query, in: &step)
             }
             feed.advance(registry, in: &step)
         }
@@ -170,7 +170,7 @@ package struct Node {
         case .reconfigured(let new): reconfigure(new, in: &step)
         case .clientLeft(let id):
             watches.clientLeft(id, in: &step)
-            backlogs.clientLeft(id)
+            workQueues.clientLeft(id)
             if !feed.isIdle { feed.clientLeft(id) }
             if !previews.isEmpty || !surveys.isEmpty { _ = removePreviews { $0.id == id } }
         case .ticked: break
@@ -227,7 +227,7 @@ package struct Node {
     }
 
     private mutating func nextDue(eventCount: Int) -> Instant? {
-        if !backlogs.isEmpty || !isTrafficSettled || ttlSweep.isRunning { return .min }
+        if !workQueues.isEmpty || !isTrafficSettled || ttlSweep.isRunning { return .min }
         // Compared one by one: an array of them would be allocated twice per turn.
         var due = earlier(watches.nextDue, leases.nextDue)
         due = earlier(due, earlier(successors.nextDue, crashes.nextDue))

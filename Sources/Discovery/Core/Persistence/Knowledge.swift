@@ -15,7 +15,7 @@ enum Knowledge: Equatable {
     /// The node has met a peer with history, or has founded the cluster.
     case joined
     /// A peer with history has sent the node everything.
-    case copied
+    case transferred
 
     @inline(__always)
     var unconfirmed: UnconfirmedStore? {

@@ -39,7 +39,7 @@ struct Restoration {
         switch knowledge {
         case .empty, .founding, .unconfirmed: false
         case .loaded: !isStoreLost
-        case .joined, .copied: true
+        case .joined, .transferred: true
         }
     }
 }

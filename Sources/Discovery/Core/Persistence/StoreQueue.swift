@@ -141,16 +141,16 @@ struct StoreQueue {
     // MARK: Transactions
 
     /// When the store is handed the next transaction; nil while it writes. A pause of the store
-    /// ends in time to sync every change within 2 s. `isCopying`: the copy of the registry needs
+    /// ends in time to sync every change within 2 s. `isTransferring`: the copy of the registry needs
     /// the processor, so its records cut no pause short.
     @inline(__always)
-    func nextDue(eventCount: Int, isStopping: Bool, isCopying: Bool = false) -> Instant? {
+    func nextDue(eventCount: Int, isStopping: Bool, isTransferring: Bool = false) -> Instant? {
         if underWay != nil { return nil }
         if isDone, self.eventCount == eventCount {
             return presumedAlive.isEmpty ? nextTime : min(nextTime, max(pausedUntil, presumedUntil))
         }
         if isStopping || startsOver || nextSlot != nil || !rules.isEmpty { return .min }
-        let since = isCopying ? outbox.nextSince(of: .registration) : outbox.nextSince
+        let since = isTransferring ? outbox.nextSince(of: .registration) : outbox.nextSince
         return min(pausedUntil, since?.addingSaturated(Self.delayMax) ?? .max)
     }
 

@@ -48,7 +48,7 @@ struct App {
     private(set) var lastChange: UInt64 = 0
     /// Counts the restarts of instances that have changed no list, and wraps around.
     var restarts: UInt16 = 0
-    var history: History?
+    var deltaLog: DeltaLog?
     /// The application is in `Watches.aging`: the node will drop its old views.
     var isAging = false
 
@@ -57,11 +57,11 @@ struct App {
         self.timestamp = timestamp
     }
 
-    var historyCount: Int { history?.count ?? 0 }
+    var deltaLogCount: Int { deltaLog?.count ?? 0 }
 
     /// A delta reads the slots, so it would show staged commits.
-    func hasHistory(since change: UInt64) -> Bool {
-        change >= history?.oldest ?? .max && staged == nil
+    func hasDeltaLog(since change: UInt64) -> Bool {
+        change >= deltaLog?.oldest ?? .max && staged == nil
     }
 
     func zoneIndex(_ name: Span<UInt8>) -> Int? {
@@ -161,9 +161,9 @@ struct App {
         content ^= instance.contentHash
         zones[index].insert(instance, slot: slot)
         let isFirst = zones[index].count == 1
-        if isFirst { zones[index].isListed = census.hasRoom(for: instance.key) }
+        if isFirst { zones[index].isInCensus = census.hasRoom(for: instance.key) }
         staged?[index].insert(instance, slot: slot)
-        staged?[index].isListed = zones[index].isListed
+        staged?[index].isInCensus = zones[index].isInCensus
         census.count(instance, of: zones[index], by: 1, apps: isFirst ? 1 : 0)
     }
 
@@ -236,7 +236,7 @@ struct App {
     /// `key`: nil for the schedule.
     mutating func note(_ key: InstanceKey?, change: UInt64) {
         lastChange = change
-        history?.append(key, change: change, countMax: instanceCount / 2 + 16)
+        deltaLog?.append(key, change: change, countMax: instanceCount / 2 + 16)
     }
 
     mutating func dropEmptyZones() {

@@ -10,18 +10,18 @@ extension Registry {
 
     /// Whether a delta can start from this change of the app.
     @inline(__always)
-    func hasHistory(of app: AppIndex, since change: UInt64) -> Bool {
-        apps[Int(app)].hasHistory(since: change)
+    func hasDeltaLog(of app: AppIndex, since change: UInt64) -> Bool {
+        apps[Int(app)].hasDeltaLog(since: change)
             && change <= apps[Int(app)].lastChange
     }
 
-    /// Takes time only for the changes, however large the app is. Needs `hasHistory`.
+    /// Takes time only for the changes, however large the app is. Needs `hasDeltaLog`.
     func makeDelta(
         _ app: AppIndex, since change: UInt64, zone: [UInt8]?, statuses: UInt8, at now: Instant
     ) -> AppView {
         let application = apps[Int(app)]
         let cursor = cursor(of: app, zone: zone, statuses: statuses)
-        let (keys, hasSchedule) = application.history?.changes(after: change) ?? ([], false)
+        let (keys, hasSchedule) = application.deltaLog?.changes(after: change) ?? ([], false)
         var delta = Delta(base: Cursor(list: cursor.list, change: change), hasSchedule: hasSchedule)
         // Never 0, which is an empty list.
         var byteCount = 100

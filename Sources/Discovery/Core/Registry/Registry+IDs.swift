@@ -76,13 +76,13 @@ extension Registry {
             registered(by: search, isLocal, admits).filter {
                 ExternalIDs(self[$0].content)?.hosts.first?.elementsEqual(address) == false
                     && !isAlive($0)
-            } + all.filter { other in same.contains { isCopy(other, of: $0, search) } }
+            } + all.filter { other in same.contains { isDuplicate(other, of: $0, search) } }
         guard same.isEmpty, search.query.addresses == .unknown else { return (same, others, []) }
         return (same, others, services(at: address, as: .address, search, false, admits))
     }
 
     /// Whether both are one service, which has registered in two zones during a partition.
-    func isCopy(_ other: Slot, of slot: Slot, _ search: IDSearch) -> Bool {
+    func isDuplicate(_ other: Slot, of slot: Slot, _ search: IDSearch) -> Bool {
         let (one, two) = (self[slot].key, self[other].key)
         return search.query.addresses == .unique && other != slot && app(of: other) == app(of: slot)
             && one.packed[one.hostname.range] == two.packed[two.hostname.range]

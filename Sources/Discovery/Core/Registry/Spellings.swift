@@ -47,6 +47,6 @@ extension Registry {
         let found = spellings.apps(like: folded) + [findApp(folded.span)].compactMap(\.self)
         let keys = found.map { apps[Int($0)] }.filter { $0.instanceCount > 0 }.map(\.key).filter(
             admits)
-        return keys.count > 1 ? keys.sorted { $0.isListed(before: $1) } : []
+        return keys.count > 1 ? keys.sorted { $0.precedes(before: $1) } : []
     }
 }

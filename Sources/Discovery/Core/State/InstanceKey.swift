@@ -79,7 +79,7 @@ package struct InstanceKey: Hashable, Sendable {
 
     /// Whether this instance comes before the other in `fetch/all`, which is sorted by appid, env,
     /// zone and hostname.
-    package func isListed(before other: InstanceKey) -> Bool {
+    package func precedes(before other: InstanceKey) -> Bool {
         let (left, right) = (packed.span, other.packed.span)
         for field in InstanceKey.listingOrder {
             let one = left.extracting(PackedKey.field(field, of: left).range)

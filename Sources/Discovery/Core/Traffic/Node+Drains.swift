@@ -6,7 +6,7 @@ extension Node {
         do throws(TrafficRejection) {
             key = try registry.instance(meantBy: request)
         } catch {
-            guard case .notFound = error.outcome, cluster.missesPeer else {
+            guard case .notFound = error.outcome, cluster.hasUnreachablePeer else {
                 return step.respond(to: id, error.outcome)
             }
             return step.respond(to: id, .mayBeElsewhere)
@@ -105,7 +105,9 @@ extension Node {
         guard let entry = registry.traffic.rules.drain(of: old), entry.isOn else { return }
         var (copy, end) = (entry.record(at: step.now), entry.rule)
         copy.key = new.drain
-        guard reissue(copy, as: entry.rule, in: &step), isMove, !cluster.missesPeer else { return }
+        guard reissue(copy, as: entry.rule, in: &step), isMove, !cluster.hasUnreachablePeer else {
+            return
+        }
         (end.length, end.reason) = (.zero, Array("the drain has moved with its service".utf8))
         reissue(entry.record(at: step.now), as: end, in: &step)
     }

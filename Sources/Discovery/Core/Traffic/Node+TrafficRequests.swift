@@ -53,7 +53,7 @@ extension Node {
             entry: TrafficEntry(
                 subject: request.subject, rule: request.rule, begin: step.wall),
             effect: preview.effect, isDryRun: request.isDryRun)
-        if preview.missesPeer {
+        if preview.hasUnreachablePeer {
             report.effect.split?.warnings.append(
                 "a node does not respond, and this update replaces any later split that it has")
         }
@@ -85,7 +85,8 @@ extension Node {
         var found = Set(known.map(\.zone))
         if preview.request.rule.isEnd {
             if found.isEmpty {
-                throw TrafficRejection(outcome: cluster.missesPeer ? .mayBeElsewhere : .notFound())
+                throw TrafficRejection(
+                    outcome: cluster.hasUnreachablePeer ? .mayBeElsewhere : .notFound())
             }
         } else if given.isEmpty, known.count == 1, known[0].coversAllZones {
             // The evacuation is extended, whichever zone the machine's instances are in by now.
@@ -106,7 +107,7 @@ extension Node {
         guard case .update(let key) = preview.request.change, let app = preview.request.subject.app,
             let changes = preview.typed
         else { return }
-        if isCopying {
+        if isTransferring {
             throw TrafficRejection(
                 outcome: .refused(.notReady, "this node may lack the app's split yet: try again"))
         }
@@ -118,7 +119,9 @@ extension Node {
 
     /// The end of an unknown rule is accepted while an unreachable peer may have that rule.
     private mutating func judge(_ request: TrafficRequest) throws(TrafficRejection) {
-        if request.rule.isEnd, !registry.hasRule(about: request.subject), !cluster.missesPeer {
+        if request.rule.isEnd, !registry.hasRule(about: request.subject),
+            !cluster.hasUnreachablePeer
+        {
             throw TrafficRejection(outcome: .notFound())
         }
         guard let outcome = registry.rejection(of: request, nodeZones: cluster.zones) else {

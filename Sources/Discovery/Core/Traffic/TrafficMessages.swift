@@ -143,7 +143,7 @@ package struct TrafficListing: Sendable {
     /// The schedules of the scheduler folder, sorted by app.
     package var fileSchedules: [(app: AppKey, schedule: ZoneSchedule)] {
         if case .app(let app, _, _) = scope { return files[app].map { [(app, $0)] } ?? [] }
-        return files.map { (app: $0, schedule: $1) }.sorted { $0.app.isListed(before: $1.app) }
+        return files.map { (app: $0, schedule: $1) }.sorted { $0.app.precedes(before: $1.app) }
     }
 
     /// The splits and scheduler files that do not do what they say.
@@ -197,7 +197,7 @@ package struct TrafficListing: Sendable {
                 one.subject.evacuatedZone != nil, other.subject.evacuatedZone != nil
             )
             return isFirst != isOtherFirst
-                ? isFirst : one.record.key.isListed(before: other.record.key)
+                ? isFirst : one.record.key.precedes(before: other.record.key)
         }
         return sorted.map { held in
             TrafficEntry(

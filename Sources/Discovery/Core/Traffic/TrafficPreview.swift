@@ -19,7 +19,7 @@ struct TrafficPreview {
     }
 
     /// What a caller in each zone would do.
-    private struct Outlook {
+    private struct Forecast {
         let exemptions: [InstanceKey]
         let excludedCount: Int
         let zones: [ZoneWeight]
@@ -76,7 +76,7 @@ struct TrafficPreview {
     let arrived: Instant
     var request: TrafficRequest
     /// Whether a peer has not answered the `UpdateSurvey`.
-    var missesPeer = false
+    var hasUnreachablePeer = false
     private(set) var effect = TrafficEffect()
     /// The zones in which the machine has instances; nil once that is settled.
     private(set) var machineZones: Set<[UInt8]>?
@@ -174,8 +174,8 @@ struct TrafficPreview {
                 value: split?.value(of: $0.content))
         }
         guard isComplete == true, let whole = sample.take() else { return false }
-        let after = Outlook(whole, under: new)
-        add(whole, from: Outlook(whole, under: old), to: after)
+        let after = Forecast(whole, under: new)
+        add(whole, from: Forecast(whole, under: old), to: after)
         if planned.format.isForGoSDK,
             after.schedule?.rules.contains(where: { !GoSDKLimit.isAccurate($0, after.zones) })
                 == true
@@ -185,7 +185,7 @@ struct TrafficPreview {
         return true
     }
 
-    private mutating func add(_ sample: AppSample, from before: Outlook, to after: Outlook) {
+    private mutating func add(_ sample: AppSample, from before: Forecast, to after: Forecast) {
         if request.subject.kind == .split {
             effect.split = SplitEffect(
                 from: before.state, to: after.state, typed: typed?.shares ?? [], isUpdate: isUpdate,

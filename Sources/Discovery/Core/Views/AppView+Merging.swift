@@ -41,7 +41,7 @@ extension CatalogView {
         let folded = key.folded ?? key.packed
         let found = unsorted.filter {
             $0.key.packed.count == folded.count && $0.key.folded ?? $0.key.packed == folded
-        }.sorted { $0.key.isListed(before: $1.key) }
+        }.sorted { $0.key.precedes(before: $1.key) }
         return AppView(
             app: key, merging: found.flatMap(\.zones), latest: latest,
             schedule: found.lazy.compactMap(\.schedule).first,

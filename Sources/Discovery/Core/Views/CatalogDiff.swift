@@ -47,7 +47,7 @@ package struct CatalogDiff {
             if byteCount > bytesMax { return nil }
             if !changes.isEmpty { apps.append(App(key: key, present: new, changes: changes)) }
         }
-        apps.sort { $0.key.isListed(before: $1.key) }
+        apps.sort { $0.key.precedes(before: $1.key) }
     }
 
     /// In the order of `InstanceKey.isListed`.
@@ -77,7 +77,7 @@ package struct CatalogDiff {
         var changes: [Change] = []
         for instance in instances(of: new, besides: old) {
             while let gone = before.first, gone !== instance,
-                gone.key.isListed(before: instance.key)
+                gone.key.precedes(before: instance.key)
             {
                 changes.append(Change(key: gone.key, old: before.removeFirst(), new: nil))
             }

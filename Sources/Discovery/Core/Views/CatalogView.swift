@@ -40,7 +40,7 @@ package final class CatalogView: Sendable {
 
     /// Sorted by appid and env. Each use sorts anew, so the node leaves that to whoever encodes
     /// the view.
-    package var apps: [App] { unsorted.sorted { $0.key.isListed(before: $1.key) } }
+    package var apps: [App] { unsorted.sorted { $0.key.precedes(before: $1.key) } }
 
     /// In no particular order.
     package var unlistedInstances: [Instance] { unsorted.flatMap(\.unlisted.values) }
@@ -68,7 +68,7 @@ package final class CatalogView: Sendable {
 
 extension AppKey {
     /// The order of `InstanceKey.isListed`: by appid, then by env.
-    package func isListed(before other: AppKey) -> Bool {
+    package func precedes(before other: AppKey) -> Bool {
         let (left, right) = (packed.span, other.packed.span)
         let (one, two) = (left.extracting(appid.range), right.extracting(other.appid.range))
         if !one.holdsSame(as: two) { return one.precedes(two) }

@@ -55,7 +55,7 @@ package struct Census: Sendable {
     mutating func count(
         _ instance: Instance, of group: ZoneGroup, by difference: Int, apps: Int = 0
     ) {
-        guard group.isListed else {
+        guard group.isInCensus else {
             unlisted += difference
             return
         }

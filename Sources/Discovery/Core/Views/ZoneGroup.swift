@@ -27,7 +27,7 @@ struct ZoneGroup: Sendable {
     /// Roughly the memory that the members take.
     private(set) var byteCount = 0
     /// Whether the census counts the members under their env and zone.
-    var isListed = true
+    var isInCensus = true
     /// The members that are up, and the healthy ones among them.
     private(set) var up = Serving()
     private(set) var healthy = Serving()

@@ -15,9 +15,9 @@ struct Readiness {
     /// Until when consumers' reads are refused after the start; nil once that is over.
     private var protectedUntil: Instant?
     /// When an unfinished copy of the registry counts as stalled. Until then no timer ends.
-    private var copyDeadline: Instant?
+    private var transferDeadline: Instant?
     /// Until a peer has sent everything, because a stalled copy may go on at any time.
-    private var hasBegunCopy = false
+    private var hasBegunTransfer = false
     /// Whether the store had nearly everything that the node held before its start.
     private(set) var hasRestoredAll = false
     /// From when on the node knows all instances: every client has had a lease to renew here, or a
@@ -47,11 +47,11 @@ struct Readiness {
 
     @inline(__always)
     var isProtected: Bool { protectedUntil != nil }
-    var isCopying: Bool { copyDeadline != nil }
+    var isTransferring: Bool { transferDeadline != nil }
     @inline(__always)
-    var nextDue: Instant? { copyDeadline ?? protectedUntil }
+    var nextDue: Instant? { transferDeadline ?? protectedUntil }
 
-    func isComplete(at now: Instant) -> Bool { completeFrom <= now && !isCopying }
+    func isComplete(at now: Instant) -> Bool { completeFrom <= now && !isTransferring }
 
     /// Whether the node holds enough for its next start to respond from.
     func holdsAll(at now: Instant) -> Bool { hasRestoredAll || isComplete(at: now) }
@@ -81,7 +81,7 @@ struct Readiness {
     /// Whether this node has had all instances of the list with this timestamp. The node may lack
     /// other instances, but what has left such a list was removed.
     func knowsList(_ latest: Int64) -> Bool {
-        isInStepWithPeers && !hasPaused && !isCopying && latest > 0
+        isInStepWithPeers && !hasPaused && !isTransferring && latest > 0
             && (hasRestoredAll || !LatestTimestamp.isEarlier(latest, than: began.nanoseconds))
     }
 
@@ -117,15 +117,15 @@ struct Readiness {
     }
 
     /// Called as a copy goes on, and with nil at its end. A node that had everything stays ready.
-    mutating func noteCopy(until deadline: Instant?, at now: Instant) {
-        guard hasBegunCopy || isProtected || !holdsAll(at: now) else { return }
-        (copyDeadline, hasBegunCopy) = (deadline, hasBegunCopy || deadline != nil)
+    mutating func noteTransfer(until deadline: Instant?, at now: Instant) {
+        guard hasBegunTransfer || isProtected || !holdsAll(at: now) else { return }
+        (transferDeadline, hasBegunTransfer) = (deadline, hasBegunTransfer || deadline != nil)
         if let deadline, isInFirstMinute(at: now) { emptyStartEnd = max(emptyStartEnd, deadline) }
     }
 
     /// Called when a peer has sent everything.
     mutating func noteCaughtUp(in step: inout Step) {
-        (copyDeadline, hasBegunCopy) = (nil, false)
+        (transferDeadline, hasBegunTransfer) = (nil, false)
         (completeFrom, emptyStartEnd) = (min(completeFrom, step.now), .min)
         if protectedUntil.take() != nil { step.log(.startupProtectionEnded) }
     }
@@ -135,8 +135,8 @@ struct Readiness {
     }
 
     mutating func advance(in step: inout Step) {
-        if copyDeadline ?? .max <= step.now { copyDeadline = nil }
-        guard let until = protectedUntil, until <= step.now, !isCopying else { return }
+        if transferDeadline ?? .max <= step.now { transferDeadline = nil }
+        guard let until = protectedUntil, until <= step.now, !isTransferring else { return }
         protectedUntil = nil
         step.log(.startupProtectionEnded)
     }

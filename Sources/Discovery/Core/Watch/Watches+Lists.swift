@@ -8,7 +8,7 @@ extension Watches {
         of app: AppIndex, for waiter: Waiter, latest: Int64, base: UInt64, isNodesApp: Bool,
         _ registry: inout Registry, at now: Instant
     ) -> AppView {
-        if base > 0, registry.hasHistory(of: app, since: base),
+        if base > 0, registry.hasDeltaLog(of: app, since: base),
             let delta = registry.delta(
                 app, since: base, zone: waiter.zone, statuses: waiter.statuses, at: now)
         {

@@ -49,7 +49,7 @@ extension Watches {
             if let cursor = asked.cursor { take(cursor, of: &polled, waiter, &registry, at: now) }
             if !throttle.isEmpty, let app = target.app, asked.latest > 0 {
                 polled.isHeldBack =
-                    !registry.hasHistory(of: app, since: polled.base)
+                    !registry.hasDeltaLog(of: app, since: polled.base)
                     && isHeldBack(app, registry, at: now) && throttle.hasServed(app, asked.latest)
             }
             polledApps.append(polled)
@@ -89,7 +89,7 @@ extension Watches {
     ) {
         polled.takesDeltas = !polled.isNodesApp
         guard polled.takesDeltas, let app = polled.app else { return }
-        keepHistory(of: app, &registry, at: now)
+        keepDeltaLog(of: app, &registry, at: now)
         let own = registry.cursor(of: app, zone: waiter.zone, statuses: waiter.statuses)
         if polled.latest > 0, cursor.list == own.list, cursor.change <= own.change {
             polled.base = cursor.change
@@ -97,9 +97,10 @@ extension Watches {
     }
 
     /// Aging drops the history a minute or two after the last poll with a cursor.
-    private mutating func keepHistory(of app: AppIndex, _ registry: inout Registry, at now: Instant)
-    {
-        registry.keepHistory(of: app)
+    private mutating func keepDeltaLog(
+        of app: AppIndex, _ registry: inout Registry, at now: Instant
+    ) {
+        registry.keepDeltaLog(of: app)
         startAging(app, &registry, at: now)
     }
 
@@ -215,7 +216,7 @@ extension Watches {
                     latestHere: isPending ? polled.latest : latest,
                     base: polled.base, hadInstances: count > 0, isNodesApp: polled.isNodesApp,
                     restarts: registry.apps[Int(app)].restarts))
-            if polled.takesDeltas { keepHistory(of: app, &registry, at: now) }
+            if polled.takesDeltas { keepDeltaLog(of: app, &registry, at: now) }
         }
         polls.park(waiter, subscriptions, at: now)
     }

@@ -80,7 +80,7 @@ extension Watches {
                 }
                 let before = polls.subscriptionCount
                 if !isThrottled || subscription.latest <= 0
-                    || registry.hasHistory(of: app, since: subscription.base)
+                    || registry.hasDeltaLog(of: app, since: subscription.base)
                 {
                     respondIfChanged(subscription, &shared, &registry, in: &step)
                 } else if !throttle.startTimer(of: app) {

@@ -9,7 +9,7 @@ struct Watches {
     private(set) var isStopping = false
     /// Apps with views that may be too old, and when to look at them.
     private var aging = DeadlineQueue<AppIndex>()
-    private var fullCopy: FullCopy
+    private var viewBuilder: RegistryViewBuilder
 
     var readiness: Readiness
     var polls: Watchers<AppIndex>
@@ -21,7 +21,7 @@ struct Watches {
 
     init(settings: NodeSettings, nodesAppKey: AppKey, at now: Moment) {
         (self.settings, self.nodesAppKey) = (settings, nodesAppKey)
-        fullCopy = FullCopy(at: now.monotonic)
+        viewBuilder = RegistryViewBuilder(at: now.monotonic)
         readiness = Readiness(settings: settings, at: now)
         polls = Watchers(wakeInterval: settings.wakeInterval, now: now.monotonic)
         catalogs = Catalogs(wakeInterval: settings.wakeInterval, now: now.monotonic)
@@ -50,7 +50,7 @@ struct Watches {
         if !hungUp.isEmpty { return .min }
         var due = earlier(polls.nextDue, throttle.nextDue)
         if catalogs.isWatched { due = earlier(due, catalogs.watchers.nextDue) }
-        due = earlier(due, earlier(catalogs.viewsEnd, fullCopy.nextDue))
+        due = earlier(due, earlier(catalogs.viewsEnd, viewBuilder.nextDue))
         if !restarts.isEmpty { due = earlier(due, restarts.nextDue) }
         return earlier(due, earlier(readiness.nextDue, aging.nextDue))
     }
@@ -70,7 +70,7 @@ struct Watches {
             // Each view is as large as its app. The next reader gets a new one.
             registry.dropViews(index, madeBefore: now - AppView.ageMax)
             let app = registry.apps[Int(index)]
-            if !app.views.isEmpty || app.history != nil { startAging(index, &registry, at: now) }
+            if !app.views.isEmpty || app.deltaLog != nil { startAging(index, &registry, at: now) }
         }
     }
 
@@ -79,7 +79,7 @@ struct Watches {
     mutating func flush(_ registry: inout Registry, in step: inout Step) {
         if polls.hasWakeUps { wakePolls(&registry, in: &step) }
         if catalogs.isWatched { wakeCatalogWaiters(registry, in: &step) }
-        if !fullCopy.isIdle { fullCopy.advance(registry, in: &step) }
+        if !viewBuilder.isIdle { viewBuilder.advance(registry, in: &step) }
     }
 
     mutating func clientLeft(_ id: RequestID, in step: inout Step) {
@@ -97,7 +97,7 @@ struct Watches {
     /// The same for a node that takes no further step.
     mutating func abandon(_ registry: inout Registry, with outcome: Outcome, in step: inout Step) {
         stop(&registry, in: &step)
-        for id in fullCopy.requests { step.respond(to: id, outcome) }
+        for id in viewBuilder.requests { step.respond(to: id, outcome) }
     }
 
     // MARK: Changes of the registry
@@ -198,7 +198,7 @@ struct Watches {
             if case .allCatalogs = query.scope {
                 return .catalog(catalogs.viewOfAllEnvs(of: registry, at: step.now))
             }
-            fullCopy.request(.init(id: id))
+            viewBuilder.request(.init(id: id))
             return nil
         }
     }
@@ -208,7 +208,7 @@ struct Watches {
         to id: RequestID, permit: (any Sendable)?,
         with outcome: @escaping @Sendable (RegistryView) -> Outcome
     ) {
-        fullCopy.request(.init(id: id, outcome: outcome, permit: permit))
+        viewBuilder.request(.init(id: id, outcome: outcome, permit: permit))
     }
 
     func catalogLatest(of env: [UInt8]) -> Int64 { catalogs.latest(of: env) }

@@ -40,7 +40,7 @@ struct ConsulCatalog {
                         + "know more: try again", refusal: .notReady)
                 return .writes(
                     writes.first ?? .cancel(nil), then: Array(writes.dropFirst()),
-                    ending: isWhole && found.missesPeer ? partial : nil)
+                    ending: isWhole && found.hasUnreachablePeer ? partial : nil)
             } catch {
                 return try .ifMalformed(error)
             }

@@ -67,7 +67,7 @@ struct EurekaCatalog: MaterializedList {
             var spellings = groups[name]?.spellings.filter { $0.key != app.key } ?? []
             if let present = app.present { spellings.append(present) }
             groups[name, default: Group()].spellings = spellings.sorted {
-                $0.key.isListed(before: $1.key)
+                $0.key.precedes(before: $1.key)
             }
             guard case .vip(let vip, let isSecure) = form.kind else { continue }
             for change in app.changes {

@@ -63,7 +63,9 @@ struct EurekaWrites {
             try found.checkComplete()
             if id.isEmpty { return .text(404, "") }
             var cancellation = Cancellation(key: batch.store(try Self.key(of: found).packed))
-            if found.missesPeer { cancellation.tombstones = Array(found.absentKeys.dropFirst()) }
+            if found.hasUnreachablePeer {
+                cancellation.tombstones = Array(found.absentKeys.dropFirst())
+            }
             return .operation(.cancel(cancellation))
         }
     }

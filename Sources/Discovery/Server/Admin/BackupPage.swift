@@ -49,7 +49,7 @@ final class BackupPage: Sendable {
         // Read first: the store may be merged right after the snapshot.
         let isPartial = store.mayWithholdRecords
         let snapshot = queue.look { node in
-            node.isJoining || node.isCopying || node.isProtectedAtStart
+            node.isJoining || node.isTransferring || node.isProtectedAtStart
                 ? nil : node.snapshot(at: Clocks.now)
         }
         guard var snapshot else { return nil }

@@ -113,7 +113,7 @@ extension Policy.Room {
         switch exchange {
         case .changes, .compare, .checkRequests, .zoneResults: return nil
         case .entries: self = .comparisons
-        case .events, .history, .consumers: self = .questions
+        case .events, .eventSync, .consumers: self = .questions
         }
     }
 }

@@ -65,7 +65,7 @@ final class WaitingRoom: Sendable {
     }
 }
 
-/// The rooms for the operations that wait in a backlog of the node.
+/// The rooms for the operations that wait in a `WorkQueue` of the node.
 struct WaitingRooms: Sendable {
     private let sets = WaitingRoom(for: "set requests")
     private let comparisons = WaitingRoom(for: "comparisons")

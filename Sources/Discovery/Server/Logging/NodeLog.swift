@@ -27,7 +27,7 @@ struct NodeLog: Sendable {
                 instance kept: it registered again after it was cancelled. The clock of the node \
                 that cancelled it is ahead
                 """, metadata: fields(of: instance.key))
-        case .evicted(let key, _, exemption: .some(.node)):
+        case .evicted(let key, _, uncounted: .some(.node)):
             logger.info(
                 "a node is removed from infra.discovery: it has sent no heartbeat for a lease",
                 metadata: fields(of: key))

@@ -62,7 +62,7 @@ struct Diagnosis {
         let cause: String
         if report.isStopping {
             cause = "is about to stop"
-        } else if report.isJoining || node.isCopying {
+        } else if report.isJoining || node.isTransferring {
             cause = "has not finished copying the registry"
         } else if report.isProtectedAtStart {
             cause = "has started without records, and refuses reads for now"
@@ -276,7 +276,7 @@ struct Diagnosis {
         if node.apps.apps.isEmpty { return [] }
         let consumers = node.apps.activeConsumers()
         let sorted = node.apps.apps.filter { !Node.isNodesApp($0.app.packed.span) }
-            .sorted { $0.app.isListed(before: $1.app) }
+            .sorted { $0.app.precedes(before: $1.app) }
         return sorted.compactMap { figures in
             let (app, name) = (figures.app, figures.app.fullName)
             let (isRead, states) = (consumers[app] != nil, figures.states)
@@ -338,7 +338,7 @@ struct Diagnosis {
     }
 
     private var maintenances: [Problem] {
-        Set(node.rules.maintenances.flatMap(\.appsOfNewcomers)).sorted { $0.isListed(before: $1) }
+        Set(node.rules.maintenances.flatMap(\.appsOfNewcomers)).sorted { $0.precedes(before: $1) }
             .map { app in
                 Problem(
                     .maintenanceInherited, app.fullName, .warning, app: app,

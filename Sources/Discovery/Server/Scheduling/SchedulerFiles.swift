@@ -251,7 +251,7 @@ struct SchedulerFiles {
     )] {
         schedules.sorted {
             $0.value.name == $1.value.name
-                ? $0.key.isListed(before: $1.key) : $0.value.name < $1.value.name
+                ? $0.key.precedes(before: $1.key) : $0.value.name < $1.value.name
         }
     }
 }

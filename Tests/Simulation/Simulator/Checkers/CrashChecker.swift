@@ -83,7 +83,7 @@ final class CrashChecker: Checker {
     private func keptOut(_ world: World) -> String? {
         guard world.options.goNodes.isEmpty else { return nil }
         for provider in world.providers
-        where provider.state == .alive && provider.lastRenewal > world.healedAt {
+        where provider.state == .alive && provider.lastRenewal > world.partitionEndedAt {
             for host in world.hosts
             where world.instance(provider.key, on: host)?.isCritical == true
                 && world.now - provider.lastRenewal > TimeSpan.second

@@ -101,7 +101,7 @@ final class HealthChecker: Checker {
         guard let all = checkers[provider.index] else { return "is checked by no node" }
         // A delayed inquiry still asks for checks.
         let delay = world.options.faults.contains(.delays) ? world.options.slowestDelay : .zero
-        let hosts = Set(all.filter { $1 > world.healedAt + delay + Self.aftermath }.keys)
+        let hosts = Set(all.filter { $1 > world.partitionEndedAt + delay + Self.aftermath }.keys)
         if hosts.count > 1 { return "is checked by \(hosts.count) nodes" }
         let zone = String(decoding: provider.key.packed[provider.key.zone.range], as: UTF8.self)
         let near = aware.filter { $0.zoneName == zone }.map(\.index)

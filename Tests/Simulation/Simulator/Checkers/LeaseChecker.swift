@@ -50,7 +50,7 @@ final class LeaseChecker: Checker {
                 renewals[Place(host: host.index, key: key)] = nil
                 tried.remove(Place(host: host.index, key: key))
                 removals[Place(host: host.index, key: key)] = world.stepCount
-            case .evictedElsewhere(let key, _), .evicted(let key, _, exemption: .some):
+            case .evictedElsewhere(let key, _), .evicted(let key, _, uncounted: .some):
                 // There is evidence, so this eviction does not count towards the share of a minute.
                 counts[host.index] -= 1
                 return unrenewed(key, host, world)

@@ -154,7 +154,7 @@ final class ProtectionChecker: Checker {
 
     /// Since when every renewal reaches every node; nil if the checker cannot tell.
     private func wholeSince(_ world: World) -> TimeSpan? {
-        let since = max(world.healedAt, started) + world.options.convergenceBound
+        let since = max(world.partitionEndedAt, started) + world.options.convergenceBound
         // By then nodes have renewed their own instances, which they do as often as clients.
         let isWhole = world.now > since + world.options.lease / 3 + ProtectionChecker.slack
         guard world.phase != .faults, isWhole, world.options.goNodes.isEmpty,

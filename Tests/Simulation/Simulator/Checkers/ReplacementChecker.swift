@@ -29,7 +29,7 @@ final class ReplacementChecker: Checker {
             let homes = [old, new].map { $0.packed[..<$0.hostname.range.lowerBound].dropLast() }
             if homes[0] != homes[1] || old == new { return what }
             if !successors.insert(place(new)).inserted { return what + ", and another before" }
-        case .evicted(let key, _, exemption: .replaced) where !replaced.contains(place(key)):
+        case .evicted(let key, _, uncounted: .replaced) where !replaced.contains(place(key)):
             return "\(host.name) evicted \(Names.text(key)) as replaced, and names no successor"
         default: break
         }

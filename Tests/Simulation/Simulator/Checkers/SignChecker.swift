@@ -91,7 +91,7 @@ final class SignChecker: Checker {
         switch reply {
         case .changes(let reply): claims(in: reply.newer, host, world)
         case .entries(let differences): claims(in: differences.records, host, world)
-        case .same, .digests, .groups, .later, .events, .history, .consumers, .checkResponses,
+        case .same, .digests, .groups, .later, .events, .eventSync, .consumers, .checkResponses,
             .zoneResults:
             nil
         }
@@ -124,7 +124,7 @@ final class SignChecker: Checker {
         // A renewal that was refused is not sent again.
         guard world.phase != .faults, world.options.goNodes.isEmpty,
             !world.options.faults.contains(.garbage),
-            world.now - world.healedAt > SignChecker.recovery,
+            world.now - world.partitionEndedAt > SignChecker.recovery,
             world.providers.contains(where: { $0.key == key && $0.state == .alive }),
             let sign = taken[key], world.now - sign.time < world.options.lease * 2 / 3,
             world.now - sign.time > SignChecker.spreading,

@@ -35,7 +35,7 @@ final class Facts: Checker {
     /// When a way between nodes, or to a machine, last opened or closed.
     private(set) var lastRewiring: TimeSpan = .zero
     /// By provider: when a node first took its renewal or register after the healing.
-    private(set) var firstHeardAfterHealing: [TimeSpan?] = []
+    private(set) var firstHeardAfterPartition: [TimeSpan?] = []
     private var talksSince: [[TimeSpan?]] = []
     private var reachesSince: [[TimeSpan?]] = []
     /// Since when a node has had the last register, without which it cannot reach the instance.
@@ -52,7 +52,7 @@ final class Facts: Checker {
     func see(_ observation: Observation, _ world: World) -> String? {
         if listings.isEmpty { begin(world) }
         switch observation {
-        case .rewired, .healed: rewire(world)
+        case .rewired, .partitionEnded: rewire(world)
         case .started(let host), .stopped(let host):
             listings[host.index] = world.providers.map { _ in .absent }
             hearings[host.index] = world.providers.map { _ in nil }
@@ -134,7 +134,7 @@ final class Facts: Checker {
         let (hosts, providers) = (world.hosts, world.providers)
         listings = hosts.map { _ in providers.map { _ in .absent } }
         wellSince = providers.map { _ in nil }
-        (failingSince, firstHeardAfterHealing) = (wellSince, wellSince)
+        (failingSince, firstHeardAfterPartition) = (wellSince, wellSince)
         servingSince = hosts.map { _ in nil }
         talksSince = hosts.map { _ in servingSince }
         reachesSince = hosts.map { _ in wellSince }
@@ -177,14 +177,14 @@ final class Facts: Checker {
         }
         let old = hearings[host.index][index].flatMap { world.now - $0.last < gap ? $0 : nil }
         hearings[host.index][index] = Hearing(since: old?.since ?? world.now, last: request.arrived)
-        guard world.phase != .faults, firstHeardAfterHealing[index] == nil else { return }
+        guard world.phase != .faults, firstHeardAfterPartition[index] == nil else { return }
         // A node passes no heartbeat to a peer that it has not met yet. If that peer has just asked
         // for the instance, it may evict it, and the next heartbeat brings it back.
         let lacksPeer = world.hosts.contains { peer in
             peer.index != host.index && peer.zone == host.zone
                 && world.report(of: peer.address, at: host)?.isReachable == false
         }
-        if !lacksPeer { firstHeardAfterHealing[index] = world.now }
+        if !lacksPeer { firstHeardAfterPartition[index] = world.now }
     }
 
     private func examineProviders(_ world: World) {

@@ -26,7 +26,7 @@ final class NoLossChecker: Checker {
             else { continue }
             return "\(host.name) removed \(Names.text(change.provider.key)), which is healthy"
         }
-        guard world.phase != .faults, world.now > world.healedAt + Self.bound,
+        guard world.phase != .faults, world.now > world.partitionEndedAt + Self.bound,
             world.options.hasPlainLinks
         else { return nil }
         for index in world.providers.indices
@@ -36,21 +36,21 @@ final class NoLossChecker: Checker {
                 world.freeTime(since: start) > Self.bound + world.recovery(of: provider)
             else { continue }
             return "\(host.name) does not list \(Names.text(provider.key)), which is healthy, "
-                + "\(Trace.text(world.now - world.healedAt)) s after the healing"
+                + "\(Trace.text(world.now - world.partitionEndedAt)) s after the healing"
         }
         return nil
     }
 
     /// Nil while the instance need not be listed.
     private func owedSince(_ provider: Provider, _ world: World) -> TimeSpan? {
-        var starts = facts.servingSince + [facts.wellSince[provider.index], world.healedAt]
+        var starts = facts.servingSince + [facts.wellSince[provider.index], world.partitionEndedAt]
         // Nobody can know of the life of an instance whose client is not heard.
         if provider.profile.patience(usual: world.options.lease) != nil,
             !world.hosts.contains(where: { host in
-                facts.pathSince(from: host, to: provider, world) ?? .max < world.healedAt
+                facts.pathSince(from: host, to: provider, world) ?? .max < world.partitionEndedAt
             })
         {
-            starts.append(facts.firstHeardAfterHealing[provider.index])
+            starts.append(facts.firstHeardAfterPartition[provider.index])
         }
         if let removed = removals[provider.index],
             let patience = provider.profile.patience(usual: world.options.lease)

@@ -32,7 +32,7 @@ struct Network {
         slowestDelay = options.slowestDelay
     }
 
-    mutating func heal() {
+    mutating func endPartition() {
         for index in cuts.indices { (cuts[index], firewalls[index]) = (0, 0) }
         for index in machineCuts.indices { machineCuts[index] = 0 }
         for index in zoneCuts.indices { zoneCuts[index] = 0 }

@@ -16,7 +16,7 @@ extension World {
         guard profile.service == .flaky, phase == .faults || profile.removeAfter == nil else {
             return false
         }
-        let period = (phase == .faults ? now : healedAt) / sicknessPeriod
+        let period = (phase == .faults ? now : partitionEndedAt) / sicknessPeriod
         var random = SplitMix64(
             seed: options.seed, stream: UInt64(10_000 + provider * 1_000) + UInt64(period))
         return random.chance(300)

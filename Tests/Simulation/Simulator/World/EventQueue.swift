@@ -82,7 +82,7 @@ indirect enum Event {
     case watcherAnswered(Int, serial: Int, ClientAnswer)
     case fault(Fault)
     case fileChanged(host: Int, app: Int)
-    case healed
+    case partitionEnded
     case mustHaveConverged
     case ended
 }

@@ -37,7 +37,7 @@ enum Observation {
     /// A way between nodes, or to a machine, may have opened or closed.
     case rewired
     case willHeal
-    case healed
+    case partitionEnded
     case mustHaveConverged
     case ended
 }

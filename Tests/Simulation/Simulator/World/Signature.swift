@@ -24,7 +24,7 @@ enum Signature {
         case .entries(let entries):
             entries.instances.reduce(6) { Names.fold($1.key.packed, from: $0) ^ $1.digest }
         case .events(let query): Names.fold(query.app.packed, from: 7)
-        case .history: 9
+        case .eventSync: 9
         case .consumers: 10
         case .zoneResults: 11
         case .checkRequests(let checkRequests):
@@ -47,7 +47,7 @@ enum Signature {
         case .exchange(.compare): "compare"
         case .exchange(.entries): "entries"
         case .exchange(.events): "events"
-        case .exchange(.history): "history"
+        case .exchange(.eventSync): "history"
         case .exchange(.consumers): "consumers"
         case .exchange(.checkRequests): "inquiries"
         case .exchange(.zoneResults(let query)): query.after == nil ? "notice" : "conclusions"
@@ -57,7 +57,7 @@ enum Signature {
     static func text(_ request: NodeRequest) -> String {
         let name = name(request)
         switch request {
-        case .nodes, .fetchAll, .exchange(.events), .exchange(.history), .exchange(.consumers),
+        case .nodes, .fetchAll, .exchange(.events), .exchange(.eventSync), .exchange(.consumers),
             .exchange(.zoneResults):
             return name
         case .write(let write):
@@ -128,7 +128,7 @@ enum Signature {
         case .exchanged(.groups(let groups, _)): return "\(groups.digests.count) sums of groups"
         case .exchanged(.digests): return "sums"
         case .exchanged(.events(let events)): return "\(events.count) events"
-        case .exchanged(.history(let page)): return "\(page.events.count) events"
+        case .exchanged(.eventSync(let page)): return "\(page.events.count) events"
         case .exchanged(.consumers(let page)): return "\(page.rows.count) consumers"
         case .exchanged(.entries(let found)):
             return "wants \(found.wanted.map(Names.text)),\(text(found.records))"

@@ -42,7 +42,9 @@ extension World {
         guard options.isGuaranteed else { return [] }
         let facts = Facts()
         var checkers: [any Checker] = [facts, NoLossChecker(facts), UnearnedChecker(facts)]
-        if options.hasPlainLinks { checkers += [HealingChecker(facts), OneLinkChecker(facts)] }
+        if options.hasPlainLinks {
+            checkers += [PartitionEndChecker(facts), OneLinkChecker(facts)]
+        }
         if options.hasPlainLinks, options.faults.contains(.outages) {
             checkers.append(DeadTrafficChecker(facts))
         }

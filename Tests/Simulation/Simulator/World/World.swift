@@ -6,7 +6,7 @@ import DiscoveryGoNodes
 /// Time is a number that jumps from event to event. Everything that could differ between two runs
 /// is drawn from the seed, and nothing iterates a dictionary on the way to an event.
 package final class World {
-    enum Phase { case faults, healed, settled }
+    enum Phase { case faults, partitionEnded, settled }
 
     /// Parts of a comparison: few, because there are few instances.
     static let bucketCount = 64
@@ -24,7 +24,7 @@ package final class World {
     var oracle = Oracle()
     var trace: Trace
     /// When the faults ended, and when something was last written, evicted or started.
-    private(set) var healedAt: TimeSpan = .zero
+    private(set) var partitionEndedAt: TimeSpan = .zero
     var lastChange: TimeSpan = .zero
     var nextRequest: UInt64 = 1
     var pending: [UInt64: PendingRequest] = [:]
@@ -69,7 +69,7 @@ package final class World {
         for (time, fault) in FaultPlan(options, hosts: hosts).faults {
             queue.push(.fault(fault), at: time)
         }
-        queue.push(.healed, at: end + .nanosecond)
+        queue.push(.partitionEnded, at: end + .nanosecond)
     }
 
     /// Runs to the end, or to the first violation.
@@ -121,7 +121,7 @@ package final class World {
             watcherAnswered(index, serial, answer)
         case .fileChanged(let host, let app): readSchedule(of: app, on: hosts[host])
         case .fault(let fault): apply(fault)
-        case .healed: heal()
+        case .partitionEnded: endPartition()
         case .mustHaveConverged: demandConvergence()
         case .ended: break
         }
@@ -129,12 +129,12 @@ package final class World {
 
     // MARK: Phases
 
-    private func heal() {
+    private func endPartition() {
         see(.willHeal)
-        phase = .healed
-        healedAt = now
+        phase = .partitionEnded
+        partitionEndedAt = now
         trace.add(now, "", "heal", "all faults end")
-        network.heal()
+        network.endPartition()
         slowLinks?.thinSince = nil
         for index in providers.indices { providers[index].offSince = nil }
         for host in hosts {
@@ -143,7 +143,7 @@ package final class World {
             if host.isPaused { apply(.pause(host.index, isPaused: false)) }
             if !host.isRunning { start(host) }
         }
-        see(.healed)
+        see(.partitionEnded)
         queue.push(.mustHaveConverged, at: now + options.convergenceBound)
     }
 
@@ -156,7 +156,7 @@ package final class World {
             batch.inputs.append(.ticked)
             step(host, batch)
         }
-        let left = options.convergenceBound - freeTime(since: max(healedAt, lastChange))
+        let left = options.convergenceBound - freeTime(since: max(partitionEndedAt, lastChange))
         if left > .zero { return queue.push(.mustHaveConverged, at: now + left) }
         phase = .settled
         see(.mustHaveConverged)

@@ -140,7 +140,7 @@ import Testing
         var random = SplitMix64(seed: 44)
         for count in [0, 1, 2, 50] {
             let samples = try (0..<count).map { _ in sample(&random) }
-                .sorted { try $0.instance().key.isListed(before: try $1.instance().key) }
+                .sorted { try $0.instance().key.precedes(before: try $1.instance().key) }
             let view = RegistryView(rows: try samples.shuffled(using: &random).map { try $0.row() })
             let all = try JSONDecoder().decode(All.self, from: body(.everything(view)))
             #expect(all.data == Dictionary(grouping: samples.map(read), by: \.appid))

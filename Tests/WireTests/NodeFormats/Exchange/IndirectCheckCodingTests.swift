@@ -73,7 +73,7 @@ import Testing
 
     @Test func `a response names the nodes that are missed`() throws {
         var (reply, written) = (ChangesReply(), [UInt8]())
-        (reply.missed, reply.missedZones) = (["a:1", "b:2"], ["sh002"])
+        (reply.missed, reply.unreachableZones) = (["a:1", "b:2"], ["sh002"])
         ExchangeWriter.append(.changes(reply), in: .v2, to: &written)
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }

@@ -40,7 +40,7 @@ extension RegistryView {
     /// again while the registry was being copied is there twice. Only the newer row counts.
     package func listed(andUnlisted: Bool = false, _ fits: (InstanceKey) -> Bool) -> [Row] {
         let sorted = (andUnlisted ? rows + unlisted : rows).filter { fits($0.instance.key) }
-            .sorted { $0.instance.key.isListed(before: $1.instance.key) }
+            .sorted { $0.instance.key.precedes(before: $1.instance.key) }
         var rows: [Row] = []
         rows.reserveCapacity(sorted.count)
         for row in sorted {

@@ -130,7 +130,7 @@ package enum ResponseWriter {
 
     private static func appendAsRegistered(_ instances: [Instance], to out: inout [UInt8]) {
         out.append(dataHead + "[")
-        let sorted = instances.sorted { $0.key.isListed(before: $1.key) }
+        let sorted = instances.sorted { $0.key.precedes(before: $1.key) }
         for (index, held) in sorted.enumerated() {
             if index > 0 { out.append(",") }
             let instance = held.asRegistered

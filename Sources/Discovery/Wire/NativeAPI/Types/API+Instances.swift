@@ -94,7 +94,7 @@ extension API {
     }
 
     /// Why an instance is not serving. `ViewWriter` writes this form.
-    package struct Standing: JSONRecord {
+    package struct NotServing: JSONRecord {
         package var appid = ""
         package var zone = ""
         package var hostname = ""
@@ -124,7 +124,7 @@ extension API {
     package struct Listing: JSONRecord {
         package var apps = JSONMap<App>.blank
         /// Nodes before release 1.3 ignore the format.
-        package var notServing: [Standing] = []
+        package var notServing: [NotServing] = []
 
         package init() {}
 
@@ -133,10 +133,10 @@ extension API {
             member("not_serving", &notServing, .optional)
         }
 
-        package var rows: [(instance: Instance, standing: Standing)] {
+        package var rows: [(instance: Instance, standing: NotServing)] {
             let known = Dictionary(notServing.map { ([$0.appid, $0.zone, $0.hostname], $0) }) { $1 }
             return apps.values.flatMap(\.instances).map { instance in
-                var usual = Standing()
+                var usual = NotServing()
                 usual.state = (instance.isUp ? InstanceState.serving : .waiting).name
                 usual.causes = instance.isUp ? [] : nil
                 return (instance, known[Array(instance.key.names.dropFirst())] ?? usual)

@@ -10,7 +10,7 @@ enum Schema {
         case entries = 3
         case events = 4
         case checkRequests = 5
-        case history = 6
+        case eventSync = 6
         case consumers = 7
         case zoneResults = 8
     }
@@ -23,7 +23,7 @@ enum Schema {
         case later = 5
         case events = 6
         case checkResponses = 7
-        case history = 8
+        case eventSync = 8
         case consumers = 9
         case groups = 10
         case zoneResults = 11
@@ -76,7 +76,7 @@ enum Schema {
         case newer = 3
         case refused = 4
         case missed = 5
-        case missedZones = 6
+        case unreachableZones = 6
         case unsteady = 7
         case isStuttering = 8
         case backlogZones = 9
@@ -282,7 +282,7 @@ enum Schema {
         case number = 2
     }
 
-    enum History: UInt8, ProtobufField {
+    enum EventSync: UInt8, ProtobufField {
         case events = 1
         case end = 2
         case hasGap = 3

@@ -44,7 +44,7 @@ enum Version1Writer {
             out.append(contentsOf: query.app.packed)
             append(text: query.hostname, &out)
         // Version 1 has no such queries. The response to a ping tells the sender so.
-        case .checkRequests, .zoneResults, .history, .consumers:
+        case .checkRequests, .zoneResults, .eventSync, .consumers:
             append(.changes(Changes(isSameZone: true)), to: &out)
         }
     }
@@ -66,7 +66,7 @@ enum Version1Writer {
             out.append(count: differences.bucketCount)
             append(differences.wanted, &out)
             append(differences.records, &out)
-        case .later, .groups, .checkResponses, .zoneResults, .history, .consumers:
+        case .later, .groups, .checkResponses, .zoneResults, .eventSync, .consumers:
             begin(.laterReply, &out)
         case .events(let events):
             let events = events.filter(\.kind.isInVersion1)

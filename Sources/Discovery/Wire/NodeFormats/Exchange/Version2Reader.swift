@@ -23,7 +23,7 @@ struct Version2Reader {
                 case .compare: try compare(value.reader(), bytes)
                 case .entries: .entries(try entries(value.reader(), bytes))
                 case .events: .events(try eventQuery(value.reader(), bytes))
-                case .history: .history(try HistoryCoding.positions(value.reader(), bytes))
+                case .eventSync: .eventSync(try EventSyncCoding.positions(value.reader(), bytes))
                 case .consumers: .consumers(try ConsumerCoding.filter(value.reader(), bytes))
                 case .zoneResults: .zoneResults(try ZoneResultCoding.query(value.reader(), bytes))
                 case .checkRequests:
@@ -56,7 +56,7 @@ struct Version2Reader {
                     try IndirectCheckCoding.checkResponses(value.reader(), bytes))
             case .zoneResults:
                 reply = .zoneResults(try ZoneResultCoding.page(value.reader(), bytes))
-            case .history: reply = .history(try HistoryCoding.page(value.reader(), bytes))
+            case .eventSync: reply = .eventSync(try EventSyncCoding.page(value.reader(), bytes))
             case .consumers: reply = .consumers(try ConsumerCoding.page(value.reader(), bytes))
             case .events: reply = .events(try events(value.reader(), bytes))
             }
@@ -180,7 +180,7 @@ struct Version2Reader {
             case .newer: try readRecord(value.reader(), bytes, into: &reply.newer)
             case .refused:
                 if let entry = try entry(value.reader(), bytes) { reply.refused.append(entry.key) }
-            case .missedZones: reply.missedZones.append(try name(value, bytes))
+            case .unreachableZones: reply.unreachableZones.append(try name(value, bytes))
             case .missed: reply.missed.append(try name(value, bytes))
             case .unsteady: reply.unsteady.append(try name(value, bytes))
             case .isStuttering: reply.isStuttering = try value.flag()

@@ -19,8 +19,8 @@ enum Version2Writer {
             out.append(Field.checkRequests) { IndirectCheckCoding.append(checkRequests, to: &$0) }
         case .zoneResults(let query):
             out.append(Field.zoneResults) { ZoneResultCoding.append(query, to: &$0) }
-        case .history(let positions):
-            out.append(Field.history) { HistoryCoding.append(positions, to: &$0) }
+        case .eventSync(let positions):
+            out.append(Field.eventSync) { EventSyncCoding.append(positions, to: &$0) }
         case .consumers(let filter):
             out.append(Field.consumers) { ConsumerCoding.append(filter, to: &$0) }
         case .events(let query):
@@ -59,7 +59,8 @@ enum Version2Writer {
             out.append(Field.checkResponses) { IndirectCheckCoding.append(checkResponses, to: &$0) }
         case .zoneResults(let page):
             out.append(Field.zoneResults) { ZoneResultCoding.append(page, to: &$0) }
-        case .history(let page): out.append(Field.history) { HistoryCoding.append(page, to: &$0) }
+        case .eventSync(let page):
+            out.append(Field.eventSync) { EventSyncCoding.append(page, to: &$0) }
         case .consumers(let page):
             out.append(Field.consumers) { ConsumerCoding.append(page, to: &$0) }
         case .events(let events):
@@ -152,7 +153,7 @@ enum Version2Writer {
         append(Field.newer, reply.newer, to: &out)
         append(Field.refused, reply.refused, to: &out)
         for address in reply.missed { out.append(Field.missed, bytes: address.utf8) }
-        for zone in reply.missedZones { out.append(Field.missedZones, bytes: zone.utf8) }
+        for zone in reply.unreachableZones { out.append(Field.unreachableZones, bytes: zone.utf8) }
         for address in reply.unsteady { out.append(Field.unsteady, bytes: address.utf8) }
         if reply.isStuttering { out.append(Field.isStuttering, flag: true) }
         for zone in reply.backlogZones { out.append(Field.backlogZones, bytes: zone.utf8) }

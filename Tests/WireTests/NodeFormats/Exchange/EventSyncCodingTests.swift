@@ -4,14 +4,14 @@ import Testing
 
 @testable import DiscoveryWire
 
-@Suite struct HistoryCodingTests {
+@Suite struct EventSyncCodingTests {
     private static let client = ClientIdentity(
         address: "::1", principal: "ops", protocolName: "dns")
     private static let app = AppKey(packed: [1, 0x65, 1, 0x61])
     private static let position = EventPosition(run: .max, number: 7)
 
     @Test(arguments: [
-        Exchange.history([]), .history([position, position]), .consumers(.app(app)),
+        Exchange.eventSync([]), .eventSync([position, position]), .consumers(.app(app)),
         .consumers(.machines([])), .consumers(.machines([0, .max])),
     ])
     func `a query is read as it was written, and is a ping in version 1`(query: Exchange) throws {
@@ -25,16 +25,18 @@ import Testing
     }
 
     private static var replies: [ExchangeReply] {
-        var history = HistoryPage(end: position)
+        var eventSync = PeerEventPage(end: position)
         let key = OperatorRule.Subject.zone([0x7A]).key.instance
-        history.events = [Event(kind: .ruleSet, key: key, version: 1, time: .epoch, author: client)]
-        (history.hasGap, history.hasMore, history.completeSince) = (true, true, WallTime(7))
+        eventSync.events = [
+            Event(kind: .ruleSet, key: key, version: 1, time: .epoch, author: client)
+        ]
+        (eventSync.hasGap, eventSync.hasMore, eventSync.completeSince) = (true, true, WallTime(7))
         var consumers = ConsumerPage(watchedSince: WallTime(5))
         consumers.rows = [app, AppKey(packed: [0, 0])].map {
             ConsumerPage.Row(Consumer(of: $0, client: client, host: "é"), lastRead: WallTime(6))
         }
         consumers.isTruncated = true
-        return [.history(history), .consumers(consumers)]
+        return [.eventSync(eventSync), .consumers(consumers)]
     }
 
     @Test(arguments: replies)

@@ -1,5 +1,5 @@
 /// Why the silence of an instance says nothing of the network.
-package enum Exemption: Sendable {
+package enum UncountedReason: Sendable {
     /// Its port was open, and refuses connections now.
     case crashed
     /// A newer instance has its address, or its place in the app.

@@ -5,8 +5,8 @@ import DiscoveryCore
 ///
 /// A node that has restarted from its store may list a deregistered instance until a peer has sent
 /// the deregistration.
-final class HealingChecker: Checker {
-    let name = "healing"
+final class PartitionEndChecker: Checker {
+    let name = "partition-end"
     let seesSteps = true
 
     /// Room for the calls between nodes, and for the wait after one has come or gone.
@@ -36,12 +36,12 @@ final class HealingChecker: Checker {
         case .stepped(let host):
             for change in facts.changes
             where change.from == .up && owed[host.index].contains(change.provider.index) {
-                guard facts.wellSince[change.provider.index] ?? .max < world.healedAt else {
+                guard facts.wellSince[change.provider.index] ?? .max < world.partitionEndedAt else {
                     continue
                 }
                 if hasTakenEarlierWithdrawal(of: change.provider, at: host, world) { continue }
                 return "\(host.name) drops \(Names.text(change.provider.key)), which is healthy, "
-                    + "\(Trace.text(world.now - world.healedAt)) s after the healing"
+                    + "\(Trace.text(world.now - world.partitionEndedAt)) s after the healing"
             }
         default: break
         }

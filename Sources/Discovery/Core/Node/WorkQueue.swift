@@ -1,6 +1,6 @@
 /// A queue of requests that may take milliseconds each. A step carries out a few of them, so that
 /// renewals are served in between. `Batch.places` limits how many wait.
-struct Backlog<Work> {
+struct WorkQueue<Work> {
     private var waiting: [RequestID: (work: Work, permit: (any Sendable)?)] = [:]
     /// In the order of arrival. Requests that are not in `waiting` are skipped: their client left.
     private var order = Queue<RequestID>()
@@ -24,16 +24,16 @@ struct Backlog<Work> {
     }
 }
 
-/// The requests that wait in a `Backlog`, by kind. Each kind gets its share of a step.
-struct Backlogs {
+/// The requests that wait in a `WorkQueue`, by kind. Each kind gets its share of a step.
+struct WorkQueues {
     /// How many bytes are copied and compared in about a millisecond.
     static let bytesPerStep = 512 * 1024
     /// The cost of one look-up, in bytes that could be copied meanwhile.
     static let bytesPerLookUp = 256
 
-    var sets = Backlog<SetRequest>()
-    var entries = Backlog<(entries: Entries, version: ExchangeVersion)>()
-    var questions = Backlog<Question>()
+    var sets = WorkQueue<SetRequest>()
+    var entries = WorkQueue<(entries: Entries, version: ExchangeVersion)>()
+    var questions = WorkQueue<Question>()
 
     /// A search through all events or consumers.
     enum Question {
@@ -41,7 +41,7 @@ struct Backlogs {
         case consumers(ConsumerQuery)
         /// A peer's question has the version of the replication protocol in which the peer asks.
         case peerEvents(EventQuery, ExchangeVersion)
-        case peerHistory([EventPosition], ExchangeVersion)
+        case eventSync([EventPosition], ExchangeVersion)
         case peerConsumers(ConsumerFilter, ExchangeVersion)
     }
 

@@ -3,7 +3,7 @@
 ///
 /// A request that arrives while a copy is being made waits for the next one. So a response holds
 /// every write that was acknowledged before the request arrived, and many cost as much as one.
-struct FullCopy {
+struct RegistryViewBuilder {
     struct Request {
         let id: RequestID
         /// Makes the outcome for an operator; nil for a query.

@@ -2,7 +2,7 @@
 ///
 /// No node records everything by itself: only the origin of a write knows its author, and an outbox
 /// replaces a write by a later one. Rounds run only while somebody reads events.
-struct HistoryExchange {
+struct EventSync {
     private struct Round {
         /// How many events the ring had at the beginning.
         let eventCount: Int
@@ -11,7 +11,7 @@ struct HistoryExchange {
     }
 
     /// Leaves room in the ring, so that the first copy does not displace the node's own events.
-    private static let firstCopyMax = Event.countMax / 5 * 4
+    private static let firstRoundMax = Event.countMax / 5 * 4
     private static let positionsMax = 512
 
     /// See `EventPosition.run`.
@@ -48,12 +48,12 @@ struct HistoryExchange {
     mutating func noteLoss(until time: WallTime) { completeSince = max(completeSince, time) }
 
     /// Responds to a peer.
-    func page(after positions: [EventPosition], of ring: EventRing) -> HistoryPage {
+    func page(after positions: [EventPosition], of ring: EventRing) -> PeerEventPage {
         let known = positions.first { $0.run == run }?.number
         let first = min(
-            max(known ?? ring.total - Self.firstCopyMax, ring.numbers.lowerBound), ring.total)
-        let end = min(first + HistoryPage.eventsMax, ring.total)
-        var page = HistoryPage(end: EventPosition(run: run, number: end))
+            max(known ?? ring.total - Self.firstRoundMax, ring.numbers.lowerBound), ring.total)
+        let end = min(first + PeerEventPage.eventsMax, ring.total)
+        var page = PeerEventPage(end: EventPosition(run: run, number: end))
         page.events = (first..<end).map { ring[$0] }
         page.hasGap = known.map { $0 < first } ?? (first > 0 || ring.forgottenUntil > .min)
         (page.hasMore, page.completeSince) = (end < ring.total, completeSince)
@@ -61,7 +61,7 @@ struct HistoryExchange {
     }
 
     mutating func beginRound(peerCount: Int, eventCount: Int) -> Exchange? {
-        let pagesLeft = (peerCount + 1) * Event.countMax / HistoryPage.eventsMax
+        let pagesLeft = (peerCount + 1) * Event.countMax / PeerEventPage.eventsMax
         round = Round(eventCount: eventCount, pagesLeft: pagesLeft)
         return nextQuery(eventCount: eventCount)
     }
@@ -71,12 +71,12 @@ struct HistoryExchange {
     mutating func nextQuery(eventCount: Int) -> Exchange? {
         guard let pagesLeft = round?.pagesLeft, pagesLeft > 0 else { return nil }
         round?.pagesLeft -= 1
-        return .history(positions + [EventPosition(run: run, number: eventCount)])
+        return .eventSync(positions + [EventPosition(run: run, number: eventCount)])
     }
 
     /// Returns whether the peer has more.
     mutating func take(
-        _ page: HistoryPage, from address: String, _ registry: Registry, in step: inout Step
+        _ page: PeerEventPage, from address: String, _ registry: Registry, in step: inout Step
     ) -> Bool {
         if page.end.run == self.run { return false }
         let run = page.end.run

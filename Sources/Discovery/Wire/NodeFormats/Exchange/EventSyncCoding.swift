@@ -1,13 +1,13 @@
 import DiscoveryCore
 
 /// The messages by which a node copies the events of a peer, in exchange version 2.
-enum HistoryCoding {
+enum EventSyncCoding {
     static func append(_ positions: [EventPosition], to out: inout [UInt8]) {
         for position in positions { out.append(Schema.List.items) { append(position, to: &$0) } }
     }
 
-    static func append(_ page: HistoryPage, to out: inout [UInt8]) {
-        typealias Field = Schema.History
+    static func append(_ page: PeerEventPage, to out: inout [UInt8]) {
+        typealias Field = Schema.EventSync
         for event in page.events {
             out.append(Field.events) { RecordWriter.append(event, to: &$0) }
         }
@@ -35,10 +35,10 @@ enum HistoryCoding {
     }
 
     static func page(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
-        -> HistoryPage
+        -> PeerEventPage
     {
-        var (message, page) = (message, HistoryPage(end: EventPosition(run: 0, number: 0)))
-        while let (field, value) = try message.next(Schema.History.self, bytes) {
+        var (message, page) = (message, PeerEventPage(end: EventPosition(run: 0, number: 0)))
+        while let (field, value) = try message.next(Schema.EventSync.self, bytes) {
             switch field {
             case .events:
                 guard let event = try RecordReader.event(value.reader(), bytes) else { continue }
@@ -49,7 +49,7 @@ enum HistoryCoding {
             case .completeSince: page.completeSince = try value.wallTime()
             }
         }
-        guard page.events.count <= min(HistoryPage.eventsMax, page.end.number) else {
+        guard page.events.count <= min(PeerEventPage.eventsMax, page.end.number) else {
             throw Rejection("a page of the history has too many events")
         }
         return page

@@ -1,5 +1,5 @@
 /// Which instances of an app have changed lately. Kept while clients ask for deltas.
-struct History {
+struct DeltaLog {
     /// A client that is further behind gets the whole list. This also bounds the work for a delta.
     static let countMax = 256
 
