@@ -59,9 +59,9 @@ let program: [Target] = [
             "Health/README.md", "Leases/README.md", "Node/README.md", "Persistence/README.md",
             "Registry/README.md", "State/README.md", "Traffic/README.md", "Watch/README.md",
         ]),
-    module("GoNodes", uses: ["DiscoveryCore"]),
+    module("BilibiliNodes", uses: ["DiscoveryCore"]),
     module(
-        "Wire", uses: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryText"],
+        "Wire", uses: ["DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryText"],
         exclude: ["NodeFormats/FORMAT.md", "NodeFormats/README.md"]),
     module("Filter"),
     module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
@@ -80,7 +80,7 @@ let program: [Target] = [
     module(
         "Server",
         uses: [
-            "DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "DiscoveryHTTP",
+            "DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryWire", "DiscoveryHTTP",
             "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "CDiscoveryCrash",
             "CDiscoveryOpenSSL", "CDiscoveryTOML",
         ] + protocols.map { .byName(name: $0.name) },
@@ -128,13 +128,15 @@ let testSupport: [Target] = [
         path: "Tests/Support/ProcessSupport", swiftSettings: .strict),
     .target(
         name: "Simulator",
-        dependencies: ["DiscoveryCore", "DiscoveryGoNodes", "DiscoveryWire", "CDiscoveryZlib"],
+        dependencies: [
+            "DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryWire", "CDiscoveryZlib",
+        ],
         path: "Tests/Simulation/Simulator", exclude: ["README.md"], swiftSettings: .strict),
 ]
 
 let quickTests: [Target] = [
     test("CoreTests", of: ["DiscoveryCore"]),
-    test("GoNodesTests", of: ["DiscoveryGoNodes"]),
+    test("BilibiliNodesTests", of: ["DiscoveryBilibiliNodes"]),
     test("WireTests", of: ["DiscoveryWire", "Simulator"]),
     test("FilterTests", of: ["DiscoveryFilter"]),
     test("HTTPTests", of: ["DiscoveryHTTP"]),

@@ -56,11 +56,11 @@ extension FuzzTests {
         }
     }
 
-    /// `isFromGoNode`: how long an instance is silent need not be known.
-    func check(_ record: Record, isFromGoNode: Bool = false) {
+    /// `isFromBilibili`: how long an instance is silent need not be known.
+    func check(_ record: Record, isFromBilibili: Bool = false) {
         checkKey(record.key.instance.packed, 4)
         checkText(record.origin)
-        #expect(isFromGoNode || record.age >= 0)
+        #expect(isFromBilibili || record.age >= 0)
         guard let parts = record.state?.content.unpacked else { return }
         #expect(!parts.addrs.isEmpty)
         for field in [parts.region, parts.version] + parts.addrs { checkText(field) }

@@ -262,7 +262,7 @@ struct AntiEntropyTests {
         let cluster = TestCluster()
         var differences = Differences()
         differences.records = (0..<50).map { record("h\($0)", version: 7) }
-        cluster.record("d2", isGo: true).answer = answer(differences)
+        cluster.record("d2", isBilibili: true).answer = answer(differences)
         let node = cluster.start("d1", seeds: ["d2"])
         #expect(node.hosts().count == 50)
         #expect(statistics(node)?.repairs == 50)

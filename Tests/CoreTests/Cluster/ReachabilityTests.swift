@@ -55,17 +55,20 @@ struct ReachabilityTests {
 
     @Test func `a Go node that was missed is pinged before it is compared`() {
         let cluster = TestCluster()
-        let go = cluster.record("g1", isGo: true)
+        let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["g1"])
         cluster.wait(5 * TimeSpan.second)
         cluster.cut("d1", "g1")
         cluster.wait(15 * TimeSpan.second)
         #expect(isReachable("g1", from: node) == false)
-        go.forget()
+        bilibili.forget()
         cluster.cuts = []
         cluster.wait(3 * TimeSpan.second)
-        #expect(go.exchanges.prefix(1).allSatisfy { if case .changes = $0 { true } else { false } })
-        #expect(isReachable("g1", from: node) == true && go.comparisons > 0)
+        #expect(
+            bilibili.exchanges.prefix(1).allSatisfy {
+                if case .changes = $0 { true } else { false }
+            })
+        #expect(isReachable("g1", from: node) == true && bilibili.comparisons > 0)
     }
 
     @Test func `a node that was shut out and is replaced by a Go node is found`() {
@@ -76,13 +79,13 @@ struct ReachabilityTests {
         cluster.wait(15 * TimeSpan.second)
         #expect(shutOuts(first) == 1)
         cluster.kill("d2")
-        let other = cluster.record("d2", isGo: true)
+        let other = cluster.record("d2", isBilibili: true)
         cluster.wait(10 * TimeSpan.second)
         #expect(isReachable("d2", from: first) == true)
         _ = first.register("h1")
         cluster.settle()
         #expect(other.hosts.contains("h1"))
-        #expect(first.node.peerReports(at: first.now).map(\.kind) == [.go])
+        #expect(first.node.peerReports(at: first.now).map(\.kind) == [.bilibili])
     }
 
     @Test func `an address where a node found itself may lead to another one later`() {

@@ -41,9 +41,9 @@ struct TargetTests {
     @Test func `a contact of our own kind is the sooner one, and is told a cancel that it missed`()
     {
         let cluster = TestCluster()
-        let goNodes = ["go1", "go2", "go3", "go4"]
-        for address in goNodes { _ = cluster.record(address, isGo: true) }
-        let first = cluster.start("d1", seeds: ["d1"], zones: ["sh002": goNodes + ["e1"]])
+        let bilibiliNodes = ["go1", "go2", "go3", "go4"]
+        for address in bilibiliNodes { _ = cluster.record(address, isBilibili: true) }
+        let first = cluster.start("d1", seeds: ["d1"], zones: ["sh002": bilibiliNodes + ["e1"]])
         cluster.wait(2 * TimeSpan.second)
         #expect(first.targets.first?.hasPrefix("go") == true)
         _ = first.register("h1")

@@ -182,7 +182,7 @@ import Testing
     }
 
     @Test func `a bilibili node is named as unheard`() throws {
-        _ = cluster.record("go", isGo: true)
+        _ = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "go"])
         cluster.wait(TimeSpan.second)
         #expect(try read(node, .end).unheard == ["go"])

@@ -82,10 +82,10 @@ final class TestCluster {
         order.removeAll { $0 == address }
     }
 
-    /// `isGo`: the recorder does not name itself in its answers.
-    func record(_ address: String, isGo: Bool = false) -> Recorder {
+    /// `isBilibili`: the recorder does not name itself in its answers.
+    func record(_ address: String, isBilibili: Bool = false) -> Recorder {
         ids += 1
-        let recorder = Recorder(id: isGo ? nil : NodeID(ids))
+        let recorder = Recorder(id: isBilibili ? nil : NodeID(ids))
         recorders[address] = recorder
         return recorder
     }

@@ -223,10 +223,12 @@ import Testing
 
     @Test func `a Go node is not told of the last instance of an app`() {
         let cluster = TestCluster()
-        let go = cluster.record("go", isGo: true)
+        let bilibili = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["go"])
         let ttl = [("discovery.check", "ttl=2s")]
-        func told() -> InstanceStatus? { go.records.last { $0.key.host == "a" }?.state?.status }
+        func told() -> InstanceStatus? {
+            bilibili.records.last { $0.key.host == "a" }?.state?.status
+        }
         _ = node.register("a", metadata: ttl)
         cluster.wait(5 * TimeSpan.second)
         #expect(node.listed == [] && told() == .up)

@@ -16,11 +16,11 @@ struct MergeTests {
             status: Bool.random(using: &random) ? .up : .waiting)
     }
 
-    /// `isGo`: as a Go node tells it, write by write.
-    private func apply(_ records: [Record], isGo: Bool) -> String {
+    /// `isBilibili`: as a Go node tells it, write by write.
+    private func apply(_ records: [Record], isBilibili: Bool) -> String {
         let test = TestNode()
         for record in records {
-            guard isGo else {
+            guard isBilibili else {
                 test.hear([record])
                 continue
             }
@@ -46,9 +46,9 @@ struct MergeTests {
             let records = (0..<Int.random(in: 2...5, using: &random)).map { _ in
                 record(&random, base: RecordVersion(at: base))
             }
-            let expected = apply(records, isGo: false)
+            let expected = apply(records, isBilibili: false)
             let again = (records + records).shuffled(using: &random)
-            let result = apply(again, isGo: Bool.random(using: &random))
+            let result = apply(again, isBilibili: Bool.random(using: &random))
             #expect(result == expected, "\(seed), round \(round): \(records)")
             if result != expected { return }
         }

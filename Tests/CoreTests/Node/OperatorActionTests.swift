@@ -322,29 +322,29 @@ import Testing
 
     @Test func `a drain that a Go node's set has undone is sent twice`() {
         let cluster = TestCluster()
-        let go = cluster.record("g1", isGo: true)
+        let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
         cluster.wait(TimeSpan.second)
         for host in ["a", "b"] { _ = node.registering(host) }
         _ = node.draining("a")
         cluster.wait(TimeSpan.second)
-        go.forget()
+        bilibili.forget()
         _ = node.set(
             [.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.version)
         cluster.wait(2 * TimeSpan.second)
-        #expect(go.records.map { $0.state?.statusForGoNodes } == [.waiting, .waiting])
-        #expect(go.records.allSatisfy { $0.state?.listeningFor != nil })
+        #expect(bilibili.records.map { $0.state?.statusForBilibili } == [.waiting, .waiting])
+        #expect(bilibili.records.allSatisfy { $0.state?.listeningFor != nil })
         // The Go node has missed both, and goes on renewing its own version.
         cluster.wait(40 * TimeSpan.second)
-        go.forget()
+        bilibili.forget()
         #expect(node.renew("a", sender: .ownZone, version: 1)?.code == -409)
         cluster.settle()
-        #expect(go.records.map(\.age) == [0])
+        #expect(bilibili.records.map(\.age) == [0])
     }
 
     @Test func `a Go node is told of an evacuation again once the last earlier release has gone`() {
         let cluster = TestCluster()
-        let go = cluster.record("g1", isGo: true)
+        let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "d2", "g1"])
         cluster.wait(10 * TimeSpan.second)
         for host in ["a", "b"] { _ = node.registering(host) }
@@ -352,11 +352,13 @@ import Testing
         cluster.withoutIndirectChecks = ["d2"]
         _ = cluster.record("d2")
         cluster.wait(20 * TimeSpan.second)
-        go.forget()
+        bilibili.forget()
         _ = node.set(
             [.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.version)
         cluster.wait(2 * TimeSpan.second)
-        func isToldOut() -> Bool { go.records.contains { $0.state?.statusForGoNodes == .waiting } }
+        func isToldOut() -> Bool {
+            bilibili.records.contains { $0.state?.statusForBilibili == .waiting }
+        }
         #expect(!isToldOut())
         cluster.cut("d1", "d2")
         cluster.wait(30 * TimeSpan.second)

@@ -180,8 +180,8 @@ private func leases(slots: UInt32) -> Leases {
         func isOut(_ registry: Registry, _ gaps: Gaps) -> Bool {
             LegacyPeers.projectsOut(draft, at: 0, registry, gaps)
         }
-        let go = Gaps.of(nil, .v1)
-        #expect(!isOut(registry("a"), go) && isOut(registry("a", "b"), go))
+        let bilibili = Gaps.of(nil, .v1)
+        #expect(!isOut(registry("a"), bilibili) && isOut(registry("a", "b"), bilibili))
         #expect(
             isOut(registry("a"), .of(NodeID(2), .v1)) && !isOut(registry("a"), .of(NodeID(2), .v2)))
     }

@@ -218,16 +218,16 @@ struct DrainTests {
 
     @Test func `a Go node is told that a drained instance is waiting, and then that it is up`() {
         let cluster = TestCluster()
-        let go = cluster.record("g1", isGo: true)
+        let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
         cluster.wait(TimeSpan.second)
         for host in ["h1", "h2"] { _ = node.registering(host) }
         cluster.wait(TimeSpan.second)
-        go.forget()
+        bilibili.forget()
         _ = node.draining("h1")
         cluster.settle()
-        let told = go.records.filter { $0.key == key("h1") }
-        #expect(told.map { $0.state?.statusForGoNodes } == [.waiting])
+        let told = bilibili.records.filter { $0.key == key("h1") }
+        #expect(told.map { $0.state?.statusForBilibili } == [.waiting])
         // The Go node tells of it in turn, which changes nothing.
         if let told = told.first {
             let echo = record("h1", version: told.version, status: .waiting)
@@ -235,42 +235,43 @@ struct DrainTests {
             #expect(node.held("h1")?.ownStatus == .up)
         }
         // The program registers at the Go node, which knows no drains.
-        go.forget()
+        bilibili.forget()
         let version = node.now.version + TimeSpan.second
         _ = node.register("h1", sender: .ownZone, version: version)
         cluster.settle()
         #expect(node.up == ["h2"])
-        #expect(go.records.map { $0.state?.statusForGoNodes } == [.waiting])
-        #expect(go.records.allSatisfy { $0.version > version })
-        go.forget()
+        #expect(bilibili.records.map { $0.state?.statusForBilibili } == [.waiting])
+        #expect(bilibili.records.allSatisfy { $0.version > version })
+        bilibili.forget()
         _ = node.undraining("h1")
         cluster.settle()
         #expect(
-            go.records.filter { !$0.key.isDrain }.map { $0.state?.statusForGoNodes } == [.up])
+            bilibili.records.filter { !$0.key.isDrain }.map { $0.state?.statusForBilibili } == [.up]
+        )
     }
 
     /// What a Go node gives back of h1 after its drain for an hour, and when that began.
-    private func heldByGoNode() throws -> (record: Record, begin: WallTime) {
+    private func heldByBilibili() throws -> (record: Record, begin: WallTime) {
         let cluster = TestCluster()
-        let go = cluster.record("g1", isGo: true)
+        let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
         cluster.wait(TimeSpan.second)
         for host in ["h1", "h2"] { _ = node.registering(host) }
         let begin = node.now.wall
         _ = node.draining("h1")
         cluster.settle()
-        var record = try #require(go.records.last { $0.key == key("h1") })
+        var record = try #require(bilibili.records.last { $0.key == key("h1") })
         let told = try #require(record.state)
         record.kind = .instance(
             Record.State(
-                content: told.contentForGoNodes, status: told.statusForGoNodes,
+                content: told.contentForBilibili, status: told.statusForBilibili,
                 registered: told.registered, upSince: told.upSince))
         return (record, begin)
     }
 
     @Test(arguments: [false, true])
     func `a node without a store gets a drain back from a Go node`(isEndedEarly: Bool) throws {
-        let (held, begin) = try heldByGoNode()
+        let (held, begin) = try heldByBilibili()
         let node = TestNode()
         node.now.wall = begin + TimeSpan.hour - 10 * TimeSpan.second
         _ = node.register("h2")
@@ -286,7 +287,7 @@ struct DrainTests {
     }
 
     @Test func `a drain that has ended meanwhile is taken from the Go node`() throws {
-        let (held, begin) = try heldByGoNode()
+        let (held, begin) = try heldByBilibili()
         let node = TestNode()
         node.now.wall = begin + 2 * TimeSpan.hour
         node.hear([held])
@@ -297,7 +298,7 @@ struct DrainTests {
     func `after a set at a Go node, the status is the client's only if the instance is known`(
         isKnown: Bool
     ) throws {
-        var (held, begin) = try heldByGoNode()
+        var (held, begin) = try heldByBilibili()
         let node = TestNode()
         if isKnown { node.hear([record("h1", version: held.version - 1)]) }
         (held.version, begin) = (held.version + TimeSpan.second, begin + TimeSpan.second)
@@ -336,16 +337,18 @@ struct DrainTests {
 
     @Test func `Go nodes never get an empty list because of a drain`() {
         let cluster = TestCluster()
-        let go = cluster.record("g1", isGo: true)
+        let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
         cluster.wait(TimeSpan.second)
         _ = node.registering("h1")
         cluster.settle()
         func told(_ change: () -> RequestID) -> [InstanceStatus?] {
-            go.forget()
+            bilibili.forget()
             _ = change()
             cluster.settle()
-            return go.records.filter { $0.key == key("h1") }.map { $0.state?.statusForGoNodes }
+            return bilibili.records.filter { $0.key == key("h1") }.map {
+                $0.state?.statusForBilibili
+            }
         }
         #expect(told { node.draining("h1", isForced: true) } == [.up])
         #expect(told { node.registering("h2") } == [.waiting])

@@ -253,30 +253,30 @@ struct EvacuationTests {
 
     @Test func `a Go node is sent the status, and its echo brings no drain`() throws {
         let cluster = TestCluster()
-        let go = cluster.record("go", isGo: true)
+        let bilibili = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["go"])
         node.fill(["x": 1, "y": 1])
         func give(_ order: OperatorRule) throws -> Record {
             _ = node.steering(.zone("x"), order)
             cluster.wait(TimeSpan.second)
-            return try #require(go.records.last { $0.key == key("x0", zone: "x") })
+            return try #require(bilibili.records.last { $0.key == key("x0", zone: "x") })
         }
         var sent = try give(.forAnHour)
         var state = try #require(sent.state)
-        #expect(state.statusForGoNodes == .waiting)
-        (state.content, state.status) = (state.contentForGoNodes, .waiting)
+        #expect(state.statusForBilibili == .waiting)
+        (state.content, state.status) = (state.contentForBilibili, .waiting)
         sent.kind = .instance(state)
         let fresh = TestNode(id: 9, at: node.now)
         fresh.hear([sent])
         #expect(fresh.hostsInTraffic() == ["x0"] && fresh.node.drainCount == 0)
         let ended = try give(.end)
-        #expect(ended.state?.statusForGoNodes == .up && ended.version > sent.version)
+        #expect(ended.state?.statusForBilibili == .up && ended.version > sent.version)
     }
 
     @Test func `a bilibili node is overruled only when no earlier release would undo it`() throws {
         let cluster = TestCluster()
         (cluster.current, cluster.withoutIndirectChecks) = (["d1", "d2"], ["d2"])
-        _ = cluster.record("go", isGo: true)
+        _ = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d2", "go"])
         cluster.start("d2", seeds: ["d1"])
         node.fill(["x": 1, "y": 1])
@@ -304,7 +304,7 @@ struct EvacuationTests {
         }
         #expect(unable() == [])
         cluster.kill("d2")
-        _ = cluster.record("d2", isGo: true)
+        _ = cluster.record("d2", isBilibili: true)
         cluster.wait(15 * TimeSpan.second)
         #expect(unable() == ["d2"])
     }

@@ -55,20 +55,20 @@ struct WithdrawalTests {
 
     @Test(arguments: Way.allCases)
     func `a Go node's echo of a withdrawn instance is no heartbeat`(way: Way) throws {
-        let go = cluster.record("go", isGo: true)
+        let bilibili = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["go"])
         node.fill(["x": 1, "y": 1])
         cluster.wait(TimeSpan.second)
         let other = TestNode(id: 9, at: node.now)
-        other.hear(go.records)
+        other.hear(bilibili.records)
         cluster.wait(70 * TimeSpan.second)
         other.wait(70 * TimeSpan.second)
         withdraw(by: way, at: node)
-        let sent = try #require(go.records.last { $0.key == key("x0", zone: "x") })
+        let sent = try #require(bilibili.records.last { $0.key == key("x0", zone: "x") })
         let state = try #require(sent.state)
         #expect(state.withdrawnFor == 0 && sent.age > TimeSpan.minute)
         let echo = Registration(
-            key: sent.key, content: state.contentForGoNodes, status: state.statusForGoNodes,
+            key: sent.key, content: state.contentForBilibili, status: state.statusForBilibili,
             sender: .ownZone, version: sent.version)
         other.send { id, _ in .requested(id, .register(echo)) }
         other.wait(30 * TimeSpan.second)
@@ -78,7 +78,7 @@ struct WithdrawalTests {
     @Test func `a bilibili node that has restarted is told that an app's last instance is up`()
         throws
     {
-        let go = cluster.record("go", isGo: true)
+        let bilibili = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["go"])
         _ = node.register("h")
         _ = node.draining("h", isForced: true)
@@ -88,7 +88,7 @@ struct WithdrawalTests {
             "go", app: "infra.discovery", addrs: ["http://go"], sender: .ownZone,
             version: RecordVersion(node.now.wall.nanoseconds))
         cluster.wait(TimeSpan.second)
-        let sent = try #require(go.records.last { $0.key == key("h") })
-        #expect(sent.version > copied.version && sent.state?.statusForGoNodes == .up)
+        let sent = try #require(bilibili.records.last { $0.key == key("h") })
+        #expect(sent.version > copied.version && sent.state?.statusForBilibili == .up)
     }
 }

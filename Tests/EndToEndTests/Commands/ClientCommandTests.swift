@@ -242,9 +242,9 @@ extension SideBySideTests {
                     + #""status":1,"addrs":\#(addrs),"metadata":\#(metadata)}]},"message":"0"}"#
             }
             let nodes = [
-                try GoNodePeer(all: all("null", "null")),
-                try GoNodePeer(all: all("{}", "[]")),
-                try GoNodePeer(all: all(#"{"a":"b"}"#, "[]")),
+                try BilibiliPeer(all: all("null", "null")),
+                try BilibiliPeer(all: all("{}", "[]")),
+                try BilibiliPeer(all: all(#"{"a":"b"}"#, "[]")),
             ]
             #expect(try Command.run(["diff", nodes[0].address, nodes[1].address]).code == 0)
             let ended = try Command.run(["diff", nodes[0].address, nodes[2].address])
@@ -253,7 +253,7 @@ extension SideBySideTests {
         }
 
         @Test func `a node that is protected, or none at all, is not the last word`() throws {
-            let (node, protected) = (try NodeProcess(), try GoNodePeer())
+            let (node, protected) = (try NodeProcess(), try BilibiliPeer())
             protected.answer { _ in #"{"code":-500,"message":"-500","ttl":1}"# }
             try register(node, "h1")
             // The admin address answers 404, as a proxy would.

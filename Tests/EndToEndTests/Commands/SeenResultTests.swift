@@ -70,8 +70,8 @@ extension SideBySideTests {
         }
 
         @Test func `a node without the new routes serves beside a dead address`() throws {
-            let (old, closed) = (try GoNodePeer(), try ReservedPort())
-            old.answer { $0.route == "fetchs" ? GoNodePeer.nothing : GoNodePeer.done }
+            let (old, closed) = (try BilibiliPeer(), try ReservedPort())
+            old.answer { $0.route == "fetchs" ? BilibiliPeer.nothing : BilibiliPeer.done }
             let words = [
                 "cancel", "db", "a", "--server", "127.0.0.1:\(old.port),\(closed.address)",
             ]

@@ -22,7 +22,7 @@ extension SideBySideTests {
             (["watch", "a", "--template", "t", "--output", "o", "--weight-max", "0"], "1 or more"),
         ])
         func `a slip is named before a node is called`(words: [String], cause: String) throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let ended = try FinishedCommand(words, ["DISCOVERY_NODES": node.address])
             #expect(ended.errors.contains(cause) && !ended.errors.contains("secret"))
             #expect(node.requests.isEmpty)
@@ -39,7 +39,7 @@ extension SideBySideTests {
             ("ADDRESS/", ""), ("http://ADDRESS", ""), ("HTTP://ADDRESS/a/b/", "/a/b"),
         ])
         func `an address may be a URL with a path`(form: String, prefix: String) throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let server = form.replacing("ADDRESS", with: node.address)
             #expect(try Command.run(["nodes", "--server", server]).code == 0)
             let forwarder = try ForwarderProcess(to: [server])
@@ -61,8 +61,8 @@ extension SideBySideTests {
         func `import registers nothing if a later line is wrong`(
             right: String, wrong: String, cause: String
         ) throws {
-            let (node, folder) = (try GoNodePeer(), try TemporaryFolder())
-            node.answer { $0.route == "fetchs" ? GoNodePeer.nothing : nil }
+            let (node, folder) = (try BilibiliPeer(), try TemporaryFolder())
+            node.answer { $0.route == "fetchs" ? BilibiliPeer.nothing : nil }
             let line =
                 #"{"env":"dev","appid":"a","zone":"z","hostname":"b","status":1,"#
                 + #""addrs":["http://h:1"],"metadata":{}}"#

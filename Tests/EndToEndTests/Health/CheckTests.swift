@@ -199,7 +199,7 @@ extension SideBySideTests {
         func `register names a wrong flag before it calls a node`(flags: [String], cause: String)
             throws
         {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let ended = try Command.run(
                 ["register", "a", "b", "--addr", "tcp://h:1", "--server", node.address] + flags)
             #expect(ended.code != 0 && ended.errors.contains(cause) && node.requests.isEmpty)
@@ -228,7 +228,7 @@ extension SideBySideTests {
         }
 
         @Test func `a Go node is told of a critical instance, and of its recovery`() throws {
-            let (peer, service) = (try GoNodePeer(), try CheckedService())
+            let (peer, service) = (try BilibiliPeer(), try CheckedService())
             let node = try NodeProcess(
                 "nodes = [\"\(peer.address)\"]\n" + NodeProcess.allowsLoopback)
             #expect(try node.register("other").code == 0)

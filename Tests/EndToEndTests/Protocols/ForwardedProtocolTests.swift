@@ -77,7 +77,7 @@ extension SideBySideTests {
             HTTPRequest.post("/v3/discovery:endpoints", #"{"resource_names":["a"]}"#),
         ])
         func `a request that hangs at one node goes to the next`(request: String) throws {
-            let (frozen, node) = (try GoNodePeer(), try NodeProcess(NodeProcess.foreignProtocols))
+            let (frozen, node) = (try BilibiliPeer(), try NodeProcess(NodeProcess.foreignProtocols))
             frozen.stopAnswering()
             let forwarder = try ForwarderProcess(to: [frozen.address, node.clientAddress])
             #expect(try HTTPClient(port: forwarder.port).exchange(request).status == 200)

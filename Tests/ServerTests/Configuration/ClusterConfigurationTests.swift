@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryHTTP
 import Testing
 
@@ -50,7 +50,7 @@ import Testing
         #expect(settings.acknowledgementWait == 101 * TimeSpan.millisecond)
         #expect(settings.outboxMax == 100_001)
         #expect(settings.joinTimeout == 16 * TimeSpan.second)
-        #expect(configuration.goNodes.fetchAllInterval == 301 * TimeSpan.second)
+        #expect(configuration.bilibiliNodes.fetchAllInterval == 301 * TimeSpan.second)
     }
 
     @Test func `room is left for all configured nodes`() {
@@ -65,8 +65,8 @@ import Testing
         #expect(settings.callDurationMax == row.1 * TimeSpan.millisecond)
         #expect(settings.callTimeout == row.2 * TimeSpan.millisecond)
         let whole = ["40s": 40_000, "5s": 5000, "100ms": 100][row.0, default: 0]
-        #expect(configuration.goNodes.fetchAllTimeout == whole * TimeSpan.millisecond)
-        #expect(configuration.goNodes.callTimeout == row.2 * TimeSpan.millisecond)
+        #expect(configuration.bilibiliNodes.fetchAllTimeout == whole * TimeSpan.millisecond)
+        #expect(configuration.bilibiliNodes.callTimeout == row.2 * TimeSpan.millisecond)
     }
 
     @Test(arguments: [

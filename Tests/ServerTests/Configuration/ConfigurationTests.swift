@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryHTTP
 import Foundation
 import TestSupport
@@ -26,7 +26,7 @@ import Testing
         #expect(configuration.advertise == configuration.listen)
         #expect(configuration.http.dialMilliseconds == 250)
         #expect(configuration.http.callIdleSeconds == 120)
-        #expect(configuration.goNodes.fetchAllTimeout == 30 * TimeSpan.second)
+        #expect(configuration.bilibiliNodes.fetchAllTimeout == 30 * TimeSpan.second)
         #expect(
             loaded.ignoredKeys
                 == ["httpServer.readTimeout", "httpClient.breaker", "log.stdout", "log.dir"])

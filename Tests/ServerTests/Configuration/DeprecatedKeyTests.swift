@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryHTTP
 import TestSupport
 import Testing
@@ -18,7 +18,7 @@ import Testing
     @Test func `a renamed key sets what its successor sets`() throws {
         let loaded = try load("[cluster]\nDigest_Seconds = 7\ncomparison_seconds = 70")
         #expect(loaded.configuration.node.cluster.comparisonInterval == 7 * TimeSpan.second)
-        #expect(loaded.configuration.goNodes.fetchAllInterval == 70 * TimeSpan.second)
+        #expect(loaded.configuration.bilibiliNodes.fetchAllInterval == 70 * TimeSpan.second)
         #expect(
             loaded.deprecations == [
                 "cluster.digest_seconds is deprecated; use cluster.compare_seconds",

@@ -160,14 +160,14 @@ import Testing
                 at(20, .act(provider: 0, .change)), at(25, .act(provider: 1, .cancel)),
                 at(30, .act(provider: 2, .set)),
             ]
-        let world = run(.scripted(nodes: [3], goNodes: [1], script: script))
+        let world = run(.scripted(nodes: [3], bilibiliNodes: [1], script: script))
         #expect(holders(of: 0, world) == [0, 2])
         #expect(holders(of: 1, world).isEmpty)
     }
 
     @Test func `a zone behind a Go node hears of everything`() {
         let script = registerAll(4) + [at(20, .act(provider: 0, .change))]
-        let world = run(.scripted(nodes: [1, 2], goNodes: [1], script: script))
+        let world = run(.scripted(nodes: [1, 2], bilibiliNodes: [1], script: script))
         for provider in 0..<4 { #expect(holders(of: provider, world) == [0, 2]) }
     }
 }

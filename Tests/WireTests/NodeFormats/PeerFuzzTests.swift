@@ -1,8 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import DiscoveryBilibiliNodes
 @testable import DiscoveryCore
-@testable import DiscoveryGoNodes
 @testable import DiscoveryWire
 
 /// No bytes of another node trap or keep a reader busy, and what is accepted is sound. The seed
@@ -140,7 +140,7 @@ import Testing
                 case .all(let holdings):
                     accepted += 1
                     for record in holdings.records {
-                        FuzzTests().check(record, isFromGoNode: true)
+                        FuzzTests().check(record, isFromBilibili: true)
                     }
                 // The node has too much to do.
                 case .exchanged(.later): break

@@ -1,7 +1,7 @@
 import TestSupport
 
+@testable import DiscoveryBilibiliNodes
 @testable import DiscoveryCore
-@testable import DiscoveryGoNodes
 @testable import DiscoveryWire
 
 /// Random values of everything that nodes tell each other, as large and as odd as they may be.
@@ -191,14 +191,14 @@ struct RandomValues {
     }
 
     /// What a Go node is sent.
-    mutating func write() -> GoWrite {
-        let action: GoWrite.Action =
+    mutating func write() -> BilibiliWrite {
+        let action: BilibiliWrite.Action =
             switch Int.random(in: 0..<3, using: &random) {
             case 0: .register(state())
             case 1: .renew
             default: .cancel
             }
-        return GoWrite(
+        return BilibiliWrite(
             key: key().instance, region: name(), version: RecordVersion(duration().nanoseconds),
             action: action,
             isSameZone: chance(50))

@@ -55,8 +55,8 @@ extension Cluster {
     /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
     func addresses(unableToFollow subject: OperatorRule.Subject) -> [String] {
         let lacking = members(lacking: Capabilities(keeping: subject.key))
-        let areGoNodes = lacking.allSatisfy { $0.gaps.contains(.exchange) }
-        return areGoNodes && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
+        let areBilibili = lacking.allSatisfy { $0.gaps.contains(.exchange) }
+        return areBilibili && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
     }
 
     /// Counts an acknowledgement for each number: a peer has the write, or is not waited for any

@@ -29,6 +29,6 @@ struct Gaps: OptionSet {
 
 extension PeerReport.Kind {
     init(_ node: NodeID?, _ gaps: Gaps) {
-        self = gaps.contains(.exchange) ? .go : node == nil ? .unknown : .own
+        self = gaps.contains(.exchange) ? .bilibili : node == nil ? .unknown : .own
     }
 }

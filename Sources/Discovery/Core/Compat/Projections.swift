@@ -12,8 +12,8 @@ extension Record.State {
         drainedContent = instance.isCritical ? content : instance.shown.removing(Health.markKey)
     }
 
-    package var statusForGoNodes: InstanceStatus { drainedContent == nil ? status : .waiting }
-    package var contentForGoNodes: InstanceContent { drainedContent ?? content }
+    package var statusForBilibili: InstanceStatus { drainedContent == nil ? status : .waiting }
+    package var contentForBilibili: InstanceContent { drainedContent ?? content }
 
     /// Restores what the client has said. Returns the state that the mark named, if there was one.
     mutating func removeHealthMark() -> Health.State? {

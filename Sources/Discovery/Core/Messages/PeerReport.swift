@@ -5,7 +5,7 @@ package struct PeerReport: Equatable, Sendable {
         case unknown
         case own
         /// A node of bilibili/discovery.
-        case go
+        case bilibili
     }
 
     package var address: String

@@ -1,5 +1,5 @@
+internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
-internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 
@@ -19,8 +19,8 @@ extension Configuration {
         let limit = Int64(timeout) * TimeSpan.millisecond
         node.cluster.callTimeout = min(node.cluster.callTimeout, limit)
         node.cluster.callDurationMax = limit
-        goNodes.callTimeout = min(goNodes.callTimeout, limit)
-        goNodes.fetchAllTimeout = limit
+        bilibiliNodes.callTimeout = min(bilibiliNodes.callTimeout, limit)
+        bilibiliNodes.fetchAllTimeout = limit
         for key in ["breaker", "host", "url", "app", "key", "secret"] {
             reader.ignore("httpClient.\(key)")
         }
@@ -34,7 +34,8 @@ extension Configuration {
         clusterName = reader.name("cluster.name", default: "")
         reader.seconds(
             "cluster.compare_seconds", &node.cluster.comparisonInterval, in: 1...3600)
-        reader.seconds("cluster.fetch_all_seconds", &goNodes.fetchAllInterval, in: 10...86_400)
+        reader.seconds(
+            "cluster.fetch_all_seconds", &bilibiliNodes.fetchAllInterval, in: 10...86_400)
         reader.milliseconds(
             "cluster.acknowledgement_milliseconds", &node.cluster.acknowledgementWait,
             in: 0...5000)

@@ -1,5 +1,5 @@
+internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
-internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -12,7 +12,7 @@ extension Configuration {
     /// Files kept for each configured node. Without them a node full of clients could not call the
     /// others, and would take all of them for unreachable. A Go node takes one write per request,
     /// and is asked a question at the same time.
-    static let filesReservedPerNode = GoSettings().writesMax + 2
+    static let filesReservedPerNode = BilibiliSettings().writesMax + 2
     /// The least number of connections, so that a process that may open hardly any files still
     /// starts.
     private static let connectionsMin = 16

@@ -1,5 +1,5 @@
+internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
-internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -16,7 +16,7 @@ extension Configuration {
         reader.seconds("registry.lease_seconds", &node.lease, in: 1...3600)
         // Two of the three renewals in a lease were missed.
         node.overdueAfter = node.lease / 3 * 2
-        goNodes.renewalAgeMax = node.lease / 3
+        bilibiliNodes.renewalAgeMax = node.lease / 3
         // Two renewals, so that every client has been heard of.
         var protection = TimeSpan.minute
         reader.seconds("registry.startup_protection_seconds", &protection, in: 0...3600)

@@ -1,5 +1,5 @@
+internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
-internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
@@ -33,7 +33,7 @@ struct Configuration: Sendable, Equatable {
     var zones: [RemoteZone] = []
     /// What the other modules are started with. Their own settings have the defaults.
     var node = NodeSettings()
-    var goNodes = GoSettings()
+    var bilibiliNodes = BilibiliSettings()
     var wire = WireSettings()
     var http = HTTPLimits()
     /// Megabytes that instances, answers and unfinished requests may take.
@@ -225,7 +225,7 @@ extension Configuration {
         node.zone = identity.zone
         node.env = identity.env
         node.hostname = identity.host
-        goNodes.region = Array(identity.region.utf8)
+        bilibiliNodes.region = Array(identity.region.utf8)
     }
 
     /// The address that others are told: the setting, or else the listening address. Instead of a

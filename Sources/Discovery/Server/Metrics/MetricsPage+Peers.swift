@@ -155,7 +155,7 @@ extension PeerReport.Kind {
         switch self {
         case .unknown: "unknown"
         case .own: "own"
-        case .go: "go"
+        case .bilibili: "go"
         }
     }
 }

@@ -1,5 +1,5 @@
+internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
-internal import DiscoveryGoNodes
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -40,7 +40,7 @@ final class PeerCaller {
     init(loop: EventLoop, node: NodeID, services: NodeServices, configuration: Configuration) {
         (self.loop, tls, shared, loss) = (loop, services.tls, services.shared, services.loss)
         limits = configuration.wire.limits
-        translator = Translator(configuration.goNodes, seed: node.rawValue)
+        translator = Translator(configuration.bilibiliNodes, seed: node.rawValue)
         names = PeerNames(loop: loop)
         (settings, advertise) = (configuration.node, configuration.advertise)
         seeds = Seeds(settings.cluster.configured, own: advertise, in: settings.zone) { _ in [] }

@@ -7,7 +7,7 @@ extension SideBySideTests {
     @Suite struct ForwardCommandTests {
         /// Defect: each request waited for the node for 45 s, which is longer than clients wait.
         @Test func `a node that takes requests and answers none is left`() throws {
-            let (silent, node) = (try GoNodePeer(), try NodeProcess())
+            let (silent, node) = (try BilibiliPeer(), try NodeProcess())
             silent.stopAnswering()
             let forwarder = try ForwarderProcess(
                 to: [silent.address, "127.0.0.1:\(node.port)"])
@@ -34,7 +34,7 @@ extension SideBySideTests {
         }
 
         @Test func `a response that only claims to be gzip is a failure`() throws {
-            let node = try GoNodePeer(headers: ["Content-Encoding: gzip"])
+            let node = try BilibiliPeer(headers: ["Content-Encoding: gzip"])
             let forwarder = try ForwarderProcess(to: [node.address])
             let client = try HTTPClient(port: forwarder.port)
             #expect(try client.exchange(HTTPRequest.get("/discovery/status")).code == -503)
@@ -44,9 +44,9 @@ extension SideBySideTests {
         /// -504 and -509 are a Go node's time-out and rate limit.
         @Test(arguments: [-503, -504, -509, -400])
         func `commands and the forwarder leave a node for the same codes`(code: Int) throws {
-            let refusing = try GoNodePeer(headers: ["Kratos-Status-Code: \(code)"])
+            let refusing = try BilibiliPeer(headers: ["Kratos-Status-Code: \(code)"])
             refusing.answer { _ in #"{"code":\#(code),"message":"no"}"# }
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let nodes = [refusing.address, node.address]
             let isLeft = code != -400
 
@@ -75,7 +75,7 @@ extension SideBySideTests {
         }
 
         @Test func `no method becomes another one`() throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let forwarder = try ForwarderProcess(to: [node.address])
             let client = try HTTPClient(port: forwarder.port)
             let statuses = try ["PUT", "PATCH", "DELETE"].map { method in
@@ -88,7 +88,7 @@ extension SideBySideTests {
 
         /// Defect: Go clients with a token in the address of their node took one without it.
         @Test func `nodes whose addresses are hidden stay without`() throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let answer =
                 #"{"code":0,"data":{"infra.discovery":{"instances":{"z":[{"#
                 + #""appid":"infra.discovery","addrs":[]}]}}}}"#

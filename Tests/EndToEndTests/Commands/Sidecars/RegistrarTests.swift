@@ -52,7 +52,7 @@ extension SideBySideTests {
 
         /// Defect: the program did not start while no node answered.
         @Test func `the zone is asked for again until a node answers`() throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let asked = Mutex(0)
             node.answer { request in
                 guard request.route == "nodes" else { return nil }
@@ -73,7 +73,7 @@ extension SideBySideTests {
         }
 
         @Test func `it is renewed, and registered again if the registry has lost it`() throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let renewals = Mutex(0)
             node.answer { request in
                 guard request.route == "renew" else { return nil }
@@ -97,7 +97,7 @@ extension SideBySideTests {
 
         /// A node that hangs has its second, and the other one is told in time.
         @Test func `the end is told to a second node while the first one hangs`() throws {
-            let (first, second) = (try GoNodePeer(), try GoNodePeer())
+            let (first, second) = (try BilibiliPeer(), try BilibiliPeer())
             let registered = try makeRegistrar(
                 first.address, at: [first.address, second.address], callSeconds: 3)
             registered.begin()

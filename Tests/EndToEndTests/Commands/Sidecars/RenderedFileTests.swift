@@ -184,7 +184,7 @@ extension SideBySideTests {
 
         /// Which has no `balance`, and writes null for no metadata.
         @Test func `a Go node is watched like one of ours`() throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let list = #"""
                 {"code":0,"data":{"demo.app":{"instances":{"sh001":[{"env":"dev","zone":"sh001",\#
                 "appid":"demo.app","hostname":"a","addrs":["http://10.0.0.1:80"],"status":1,\#

@@ -128,7 +128,7 @@ extension SideBySideTests {
 
         /// The program notes when it hears of its end; the registry has heard before.
         @Test func `it is cancelled before the program hears of its end`() throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             let folder = try TemporaryFolder()
             let seen = Mutex<[String]>([])
             let flag = folder.path(of: "flag")

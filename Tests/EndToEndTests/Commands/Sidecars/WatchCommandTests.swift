@@ -30,7 +30,7 @@ extension SideBySideTests {
         }
 
         @Test func `the next node is not sent the timestamps of the one that failed`() throws {
-            let (first, next) = (try NodeProcess(), try GoNodePeer())
+            let (first, next) = (try NodeProcess(), try BilibiliPeer())
             #expect(try first.register("a").code == 0)
             let watch = try Command.start(
                 Self.printing + ["--server", "127.0.0.1:\(first.port),\(next.address)"])
@@ -63,7 +63,7 @@ extension SideBySideTests {
         }
 
         @Test func `what a node says moves no cursor`() throws {
-            let node = try GoNodePeer()
+            let node = try BilibiliPeer()
             node.answer { _ in #"{"code":-503,"message":"\u001b[2J","ttl":1}"# }
             let watch = try Command.start(
                 Self.printing + ["--server", node.address])

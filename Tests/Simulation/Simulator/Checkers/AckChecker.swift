@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that an acknowledged write is on all healthy nodes of the zone, unless the node has
 /// waited long enough for them. Also checks that in the end each instance is as the newest write
@@ -15,7 +15,7 @@ final class AckChecker: Checker {
         case .replied(let host, let call, let reply):
             // An answer that does not name a node, such as garbage, also ends the wait for that
             // node.
-            if reply.node == nil, let peer = world.host(at: call.address), !peer.isGo {
+            if reply.node == nil, let peer = world.host(at: call.address), !peer.isBilibili {
                 failed[Road(from: host.index, to: peer.index)] = world.now
             }
             return nil
@@ -61,7 +61,9 @@ final class AckChecker: Checker {
             if let held, held.version >= write.version { continue }
             // The peer may know of the cancel without ever having held the instance. And a cancel
             // of a Go node has no version, so it removes whatever there is.
-            if held == nil, write.kind == .cancel || !world.options.goNodes.isEmpty { continue }
+            if held == nil, write.kind == .cancel || !world.options.bilibiliNodes.isEmpty {
+                continue
+            }
             // This write does not count if there is one with a higher version, made by a clock that
             // is ahead. It need not count if another write got the same version, at another node in
             // the same nanosecond.
@@ -99,7 +101,7 @@ final class AckChecker: Checker {
 
     private func survived(_ world: World) -> String? {
         // Go nodes lose writes, and versions with them.
-        guard world.options.goNodes.isEmpty else { return nil }
+        guard world.options.bilibiliNodes.isEmpty else { return nil }
         for provider in world.providers where !world.oracle.uncertain.contains(provider.key) {
             let writes = world.oracle.writes(of: provider.key).filter { $0.version != .min }
             guard !writes.isEmpty else { continue }

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks the batches that a node sends to another zone. After a failed batch the node begins with
 /// a small batch, and a backlog of writes does not starve the heartbeats.

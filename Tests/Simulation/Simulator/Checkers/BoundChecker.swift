@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that what a node keeps, and the number of its calls under way, stay within the limits.
 final class BoundChecker: Checker {
@@ -17,7 +17,7 @@ final class BoundChecker: Checker {
         if let what = tooMuch(host, own, world) { return what }
         // One delivery (many writes, if the peer is a Go node) and one question per node, and as
         // many calls that were given up together with their peer.
-        let callsMax = world.hosts.count * 2 * (GoSettings().writesMax + 1)
+        let callsMax = world.hosts.count * 2 * (BilibiliSettings().writesMax + 1)
         if host.calls.count > callsMax {
             return "\(host.name) has \(host.calls.count) calls under way, \(callsMax) are enough"
         }

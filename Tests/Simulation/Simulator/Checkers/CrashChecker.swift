@@ -81,7 +81,7 @@ final class CrashChecker: Checker {
     }
 
     private func keptOut(_ world: World) -> String? {
-        guard world.options.goNodes.isEmpty else { return nil }
+        guard world.options.bilibiliNodes.isEmpty else { return nil }
         for provider in world.providers
         where provider.state == .alive && provider.lastRenewal > world.partitionEndedAt {
             for host in world.hosts

@@ -37,7 +37,7 @@ final class DeadChecker: Checker {
 
     func see(_ observation: Observation, _ world: World) -> String? {
         // Go nodes do not tell how old a renewal is.
-        guard world.options.goNodes.isEmpty else { return nil }
+        guard world.options.bilibiliNodes.isEmpty else { return nil }
         if let what = overdueArrival(world) { return what }
         switch observation {
         case .answered(let host, _, let request, let answer): note(request, answer, host, world)

@@ -61,8 +61,8 @@ final class HealthChecker: Checker {
             world.look(at: Names.app(provider.app), statuses: 1, on: $0)
         }
         // Go nodes repair nothing among themselves, so one that is not compared may miss a write.
-        for host in world.hosts where !host.isGo || aware.contains(where: { $0.zone == host.zone })
-        {
+        for host in world.hosts
+        where !host.isBilibili || aware.contains(where: { $0.zone == host.zone }) {
             // Older nodes are not kept up to date on a silent instance with a TTL check.
             let isOlder = !aware.contains { $0 === host }
             if isOlder, provider.state == .dead, profile.ttl != nil { continue }
@@ -71,10 +71,10 @@ final class HealthChecker: Checker {
                 return "\(host.name) lacks \(name), which is permanent"
             }
             // Nobody tells Go nodes of an app in which no instance takes traffic.
-            if isOlder, fails, others == nil, !world.options.goNodes.isEmpty { continue }
+            if isOlder, fails, others == nil, !world.options.bilibiliNodes.isEmpty { continue }
             // `TrafficChecker` judges who is evacuated.
             let evacuation = (world.instance(provider.key, on: host) ?? held).exclusion
-            if host.isGo, world.dropsTrafficRules { continue }
+            if host.isBilibili, world.dropsTrafficRules { continue }
             if status != (fails || held.isDrained || evacuation != nil ? .waiting : held.ownStatus)
             {
                 return
@@ -90,9 +90,9 @@ final class HealthChecker: Checker {
     ) -> Bool {
         guard provider.profile.isPermanent, provider.profile.ttl == nil,
             aware.contains(where: { $0.zone == host.zone }),
-            let renewed = host.go?.instances[provider.key]?.renewed
+            let renewed = host.bilibili?.instances[provider.key]?.renewed
         else { return false }
-        return host.clock.moment(at: world.now).wall - renewed > 2 * GoNode.renewalInterval
+        return host.clock.moment(at: world.now).wall - renewed > 2 * BilibiliNode.renewalInterval
     }
 
     private func wrongCheckingNode(_ provider: Provider, among aware: [Host], _ world: World)
@@ -109,6 +109,6 @@ final class HealthChecker: Checker {
     }
 
     private func status(of key: InstanceKey, on host: Host, _ world: World) -> InstanceStatus? {
-        host.go.map { $0.instances[key]?.status } ?? world.instance(key, on: host)?.status
+        host.bilibili.map { $0.instances[key]?.status } ?? world.instance(key, on: host)?.status
     }
 }

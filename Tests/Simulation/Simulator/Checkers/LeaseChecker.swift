@@ -121,7 +121,7 @@ final class LeaseChecker: Checker {
                 + "\(Trace.text(now - renewed)) s before"
         }
         // Go nodes do not pass on the renewals of instances that are registered in another zone.
-        if world.phase == .settled, world.options.goNodes.isEmpty,
+        if world.phase == .settled, world.options.bilibiliNodes.isEmpty,
             let provider = world.providers.first(where: { $0.key == key }),
             provider.state == .alive, let sign = signs[key], world.now - sign < lease * 2 / 3,
             // The node that took the renewal may be gone, and the renewal with it.

@@ -40,7 +40,7 @@ final class ListChecker: Checker {
     private func judge(
         _ views: [AppView], _ request: PendingRequest, _ host: Host, _ world: World
     ) -> String? {
-        guard world.options.goNodes.isEmpty, world.options.script.isEmpty,
+        guard world.options.bilibiliNodes.isEmpty, world.options.script.isEmpty,
             world.options.faults.isSubset(of: FaultKind.harmlessToNetwork),
             case .client(.poll(let app, _, let zone, hold: _)) = request.request,
             let view = views.first,

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that no node passes on too much. What another node of its zone has told it goes to
 /// nobody, and what another zone has told it goes to no other zone. And nothing is sent more often
@@ -137,7 +137,7 @@ final class LoopChecker: Checker {
         let isNear = host.zone == target.zone
         for (key, isSameZone) in LoopChecker.writes(of: call.request) {
             // A node may tell of its own instance at any time.
-            if key.packed[key.appid.range].elementsEqual(GoNode.nodesAppID) { continue }
+            if key.packed[key.appid.range].elementsEqual(BilibiliNode.nodesAppID) { continue }
             let lane = Lane(road: road, key: key)
             sent[lane, default: 0] += 1
             if world.phase == .settled, !isDisputed(key, world) {

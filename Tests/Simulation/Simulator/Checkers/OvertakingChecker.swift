@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that a drain or a traffic rule overtakes the registrations that wait for another zone,
 /// and that a node's first drain of an app is followed by the registrations that it has taken.
@@ -8,7 +8,8 @@ final class OvertakingChecker: Checker {
 
     /// With these faults, a node may drop a write, forget a zone, or replicate as bilibili does.
     static let unjudged: Set<FaultKind> = [
-        .goNodes, .releases, .tightLimits, .garbage, .fewSeeds, .balancer, .actions, .oldStores,
+        .bilibiliNodes, .releases, .tightLimits, .garbage, .fewSeeds, .balancer, .actions,
+        .oldStores,
     ]
 
     /// What a process has yet to send to one zone.

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that comparisons between zones give way to a backlog of writes, but not for ever.
 final class PacingChecker: Checker {

@@ -124,7 +124,9 @@ final class ProtectionChecker: Checker {
     private func zones(of key: InstanceKey, at host: Host, _ world: World) -> Set<String> {
         let listed = String(decoding: key.packed[key.zone.range], as: UTF8.self)
         let zones = Set(origins[key, default: []].map { $0 == host.zoneName ? listed : $0 })
-        let knowsOrigins = world.options.faults.isDisjoint(with: [.goNodes, .fewSeeds, .releases])
+        let knowsOrigins = world.options.faults.isDisjoint(with: [
+            .bilibiliNodes, .fewSeeds, .releases,
+        ])
         return knowsOrigins && !zones.isEmpty && !updated.contains(key)
             ? zones : zones.union([listed])
     }
@@ -148,7 +150,7 @@ final class ProtectionChecker: Checker {
     /// Whether the checker can tell that a node must protect something. It cannot if messages can
     /// make a renewal look more recent than it is.
     private func knowsOverdue(_ world: World) -> Bool {
-        world.options.goNodes.isEmpty
+        world.options.bilibiliNodes.isEmpty
             && world.options.faults.isDisjoint(with: FaultKind.makingYounger)
     }
 
@@ -157,7 +159,7 @@ final class ProtectionChecker: Checker {
         let since = max(world.partitionEndedAt, started) + world.options.convergenceBound
         // By then nodes have renewed their own instances, which they do as often as clients.
         let isWhole = world.now > since + world.options.lease / 3 + ProtectionChecker.slack
-        guard world.phase != .faults, isWhole, world.options.goNodes.isEmpty,
+        guard world.phase != .faults, isWhole, world.options.bilibiliNodes.isEmpty,
             !world.options.faults.contains(.garbage)
         else { return nil }
         return since

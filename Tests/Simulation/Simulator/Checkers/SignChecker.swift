@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks the signs of life that nodes tell each other of: renewals and registers of clients. No
 /// node tells of one that no client gave. In a healthy network none is lost on the way to a node
@@ -122,7 +122,7 @@ final class SignChecker: Checker {
 
     private func lost(_ key: InstanceKey, _ host: Host, _ world: World) -> String? {
         // A renewal that was refused is not sent again.
-        guard world.phase != .faults, world.options.goNodes.isEmpty,
+        guard world.phase != .faults, world.options.bilibiliNodes.isEmpty,
             !world.options.faults.contains(.garbage),
             world.now - world.partitionEndedAt > SignChecker.recovery,
             world.providers.contains(where: { $0.key == key && $0.state == .alive }),
@@ -142,6 +142,6 @@ final class SignChecker: Checker {
 extension FaultKind {
     /// Faults that can make a node believe that an instance renewed later than it did.
     static let makingYounger: Set<FaultKind> = [
-        .goNodes, .garbage, .delays, .pauses, .stalls, .slowNodes, .halfOpen,
+        .bilibiliNodes, .garbage, .delays, .pauses, .stalls, .slowNodes, .halfOpen,
     ]
 }

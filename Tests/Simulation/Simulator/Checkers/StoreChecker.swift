@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that a store ends up with all that its node holds, and what becomes of the stores of
 /// `Past`: the ghost reaches no node with history and is gone in the end, and a cluster that

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that a node sends another zone the tombstones of `Past` once for each process there,
 /// however often the relay changes.

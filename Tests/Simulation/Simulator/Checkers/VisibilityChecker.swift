@@ -40,7 +40,7 @@ final class VisibilityChecker: Checker {
 
     private func isWhole(_ world: World) -> Bool {
         // If an outbox has no room for a write, only a comparison finds it.
-        world.options.goNodes.isEmpty && world.options.script.isEmpty
+        world.options.bilibiliNodes.isEmpty && world.options.script.isEmpty
             && world.options.outboxMax == nil
             && world.options.faults.isSubset(of: VisibilityChecker.harmless)
     }

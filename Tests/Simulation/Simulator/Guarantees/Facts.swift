@@ -224,7 +224,7 @@ extension Options {
     /// Whether the guarantees hold: all nodes are of this release or a later one, none loses what
     /// it knew, and no fault outlasts the ceiling.
     var isGuaranteed: Bool {
-        goNodes.isEmpty && faults.isDisjoint(with: [.releases, .wildClocks, .stalls])
+        bilibiliNodes.isEmpty && faults.isDisjoint(with: [.releases, .wildClocks, .stalls])
             && (faults.contains(.stores)
                 || faults.isDisjoint(with: [.crashes, .stops, .blackouts]))
             && seconds * TimeSpan.second < ceiling

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// "One bad link is nobody's death": an instance that a node of its zone hears or reaches is up at
 /// every node that talks to that one.

@@ -51,7 +51,7 @@ final class TrafficChecker: Checker {
         case .stepped(let host) where !judged.contains(host.index):
             return misjudged(at: host, world)
         case .mustHaveConverged where !world.dropsTrafficRules:
-            return disagreement(world) ?? lostRule(world) ?? untoldGoNode(world)
+            return disagreement(world) ?? lostRule(world) ?? untoldBilibiliNode(world)
         default: break
         }
         return nil
@@ -118,18 +118,18 @@ final class TrafficChecker: Checker {
     }
 
     /// A Go node that is compared with a node of its zone shows a living instance as that one does.
-    private func untoldGoNode(_ world: World) -> String? {
+    private func untoldBilibiliNode(_ world: World) -> String? {
         guard world.options.faults.isDisjoint(with: [.releases, .checks, .kills, .drains]) else {
             return nil
         }
         for host in world.hosts {
-            guard let go = host.go,
+            guard let bilibili = host.bilibili,
                 let own = world.hosts.first(where: { $0.own != nil && $0.zone == host.zone })
             else { continue }
             for provider in world.providers
             where provider.state == .alive && provider.operation == nil {
                 guard let held = world.instance(provider.key, on: own),
-                    let status = go.instances[provider.key]?.status, status != held.status
+                    let status = bilibili.instances[provider.key]?.status, status != held.status
                 else { continue }
                 return "\(host.name) shows \(Names.text(provider.key)) as \(status)"
             }

@@ -1,18 +1,19 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryWire
 
 /// Turns requests and answers into what the receiving node reads, without writing their bytes.
 enum Delivery {
     /// Puts a request into the batch as the receiving node reads it.
     static func put(
-        _ content: Message.Content, _ id: RequestID, isFromGo: Bool,
+        _ content: Message.Content, _ id: RequestID, isFromBilibili: Bool,
         in version: ExchangeVersion = .v1, into batch: inout Batch
     ) {
         switch content {
         case .left: batch.inputs.append(.clientLeft(id))
         case .client(let request): put(request, id, into: &batch)
-        case .peer(let request): put(request, id, isFromGo: isFromGo, in: version, into: &batch)
+        case .peer(let request):
+            put(request, id, isFromBilibili: isFromBilibili, in: version, into: &batch)
         }
     }
 
@@ -37,7 +38,7 @@ enum Delivery {
     }
 
     private static func put(
-        _ request: NodeRequest, _ id: RequestID, isFromGo: Bool, in version: ExchangeVersion,
+        _ request: NodeRequest, _ id: RequestID, isFromBilibili: Bool, in version: ExchangeVersion,
         into batch: inout Batch
     ) {
         switch request {
@@ -56,7 +57,7 @@ enum Delivery {
             case .register(let state):
                 let registration = Registration(
                     key: write.key,
-                    content: isFromGo ? split(state.content) : state.content,
+                    content: isFromBilibili ? split(state.content) : state.content,
                     status: state.status, sender: sender, version: write.version)
                 batch.inputs.append(.requested(id, .register(registration)))
             case .renew:
@@ -119,7 +120,7 @@ enum Delivery {
     }
 
     private static func all(_ records: [Record]) -> PeerAnswer.Outcome {
-        .all(GoHoldings(records, skipped: 0, buckets: World.bucketCount))
+        .all(BilibiliHoldings(records, skipped: 0, buckets: World.bucketCount))
     }
 
     private static func record(_ instance: Instance, renewed: WallTime, _ wall: WallTime) -> Record
@@ -138,18 +139,19 @@ enum Delivery {
 
     /// The answer of a Go node tells the time, but does not name the node.
     static func reply(
-        _ reply: GoNode.Reply, to request: NodeRequest, isToGo: Bool, wall: WallTime
+        _ reply: BilibiliNode.Reply, to request: NodeRequest, isToBilibili: Bool, wall: WallTime
     ) -> PeerAnswer {
         if case .exchange = request {
             return PeerAnswer(node: nil, outcome: .refused("404 page not found"))
         }
         if let all = reply.all {
-            return PeerAnswer(wall: wall, outcome: Delivery.all(isToGo ? all : all.map(split)))
+            return PeerAnswer(
+                wall: wall, outcome: Delivery.all(isToBilibili ? all : all.map(split)))
         }
         return PeerAnswer(
             wall: wall,
             outcome: .answered(
-                code: reply.code, isToGo ? reply.record : reply.record.map(split)))
+                code: reply.code, isToBilibili ? reply.record : reply.record.map(split)))
     }
 
     private static func split(_ record: Record) -> Record {

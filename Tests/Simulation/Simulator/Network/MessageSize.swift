@@ -1,6 +1,6 @@
 import CDiscoveryZlib
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryWire
 
 /// The bytes that the body of a message between nodes has on the wire.

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// What happens to messages between hosts: cuts, losses, delays, copies and garbage.
 struct Network {
@@ -111,7 +111,8 @@ struct Network {
         case (0, _): outcome = .unable("HTTP 503")
         case (1, _): outcome = .refused("HTTP 400")
         case (_, .exchange): outcome = .exchanged(.same(isComplete: true))
-        case (_, .fetchAll): outcome = .all(GoHoldings([], skipped: 0, buckets: World.bucketCount))
+        case (_, .fetchAll):
+            outcome = .all(BilibiliHoldings([], skipped: 0, buckets: World.bucketCount))
         case (_, .nodes), (_, .write), (_, .set): outcome = .answered(code: -500, nil)
         }
         return PeerAnswer(node: nil, outcome: outcome)

@@ -1,12 +1,12 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// A request of one node to another, as it is on the wire.
 enum NodeRequest: Equatable {
     case nodes
     case fetchAll
     case exchange(Exchange)
-    case write(GoWrite)
+    case write(BilibiliWrite)
     /// Only Go nodes send this one.
     case set([SetRequest.Change], version: RecordVersion, isSameZone: Bool)
 

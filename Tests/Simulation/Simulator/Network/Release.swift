@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryWire
 
 /// Which release of this project a process is, as far as other nodes can tell. All releases run

@@ -13,7 +13,7 @@ extension World {
             var home = options.isBusy(provider: index) ? 0 : drawn
             // A few providers register in another zone than that of the node they ask. Not if there
             // are Go nodes, because those do not pass on the renewals of such instances.
-            let isAstray = random.chance(50) && options.goNodes.isEmpty
+            let isAstray = random.chance(50) && options.bilibiliNodes.isEmpty
             var zone = isAstray ? random.number(0...options.nodes.count - 1) : home
             if options.faults.contains(.farClients) {
                 (home, zone) = (index < 3 ? 1 : 0, index < 2 ? 1 : 0)
@@ -36,7 +36,7 @@ extension World {
             var random = SplitMix64(seed: options.seed, stream: 2_000 + UInt64(index))
             let isFiltered = random.chance(200)
             let zone = random.number(0...options.nodes.count - 1)
-            let own = hosts.filter { !$0.isGo }
+            let own = hosts.filter { !$0.isBilibili }
             watchers.append(
                 Watcher(
                     index: index, app: random.number(0...options.apps - 1),
@@ -188,7 +188,9 @@ extension World {
     private func move(_ index: Int, to host: Int) {
         let home = hosts[providers[index].host].zone
         var host = host
-        while !options.goNodes.isEmpty, hosts[host].zone != home { host = (host + 1) % hosts.count }
+        while !options.bilibiliNodes.isEmpty, hosts[host].zone != home {
+            host = (host + 1) % hosts.count
+        }
         providers[index].host = host
     }
 

@@ -21,7 +21,7 @@ extension World {
         watchers[index].serial += 1
         watchers[index].isPolling = true
         if options.faults.contains(.balancer) {
-            let own = hosts.filter { !$0.isGo && $0.isServing }
+            let own = hosts.filter { !$0.isBilibili && $0.isServing }
             if !own.isEmpty {
                 watchers[index].host = own[watchers[index].random.number(0...own.count - 1)].index
             }
@@ -73,7 +73,7 @@ extension World {
     /// Moves the consumer to the next node of this project.
     private func move(_ index: Int) {
         var next = watchers[index].host
-        repeat { next = (next + 1) % hosts.count } while hosts[next].isGo
+        repeat { next = (next + 1) % hosts.count } while hosts[next].isBilibili
         watchers[index].host = next
         if watchers[index].resetsOnSwitch { watchers[index].latest = 0 }
     }

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// The events to come, sorted by time. Of events with the same time the one that was added first
 /// comes first.
@@ -75,7 +75,7 @@ indirect enum Event {
     case saved(host: Int, incarnation: Int)
     /// A hang-up, or the results of a probe.
     case input(host: Int, incarnation: Int, Input)
-    case goTicked(host: Int, incarnation: Int)
+    case bilibiliTicked(host: Int, incarnation: Int)
     case provider(Int, serial: Int)
     case providerAnswered(Int, serial: Int, ClientAnswer)
     case watcher(Int, serial: Int)

@@ -4,7 +4,7 @@ import DiscoveryCore
 /// `--without`.
 package enum FaultKind: String, CaseIterable, Sendable {
     /// Some nodes are Go nodes. That is no fault, but tests the others as much as one.
-    case goNodes = "go"
+    case bilibiliNodes = "go"
     case loss
     case duplication
     case delays

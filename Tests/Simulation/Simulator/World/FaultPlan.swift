@@ -150,7 +150,7 @@ struct FaultPlan {
             for provider in 0..<Self.providersMax where random.chance(share) {
                 for node in nodes { cut(provider: provider, node, from, until) }
             }
-        case .goNodes, .loss, .duplication, .delays, .skew, .drift, .lateStarts, .clientLoss,
+        case .bilibiliNodes, .loss, .duplication, .delays, .skew, .drift, .lateStarts, .clientLoss,
             .garbage, .fewSeeds, .tightLimits, .startupProtection, .balancer, .stores, .releases,
             .checks, .slowLinks, .oldStores:
             break

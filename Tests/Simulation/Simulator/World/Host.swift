@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryWire
 
 /// A machine with an address, on which one process runs, or none.
@@ -7,14 +7,14 @@ final class Host {
     enum Process {
         case none
         case own(OwnNode)
-        case go(GoNode)
+        case bilibili(BilibiliNode)
     }
 
     let index: Int
     let zone: Int
     let zoneName: String
     let address: String
-    let isGo: Bool
+    let isBilibili: Bool
     var clock: HostClock
     var process = Process.none
     /// Counts the processes that ran here.
@@ -51,24 +51,24 @@ final class Host {
     /// Calls that the node has cancelled. A request that has not arrived yet never does.
     var calledOff: Set<UInt64> = []
 
-    init(index: Int, zone: Int, isGo: Bool, clock: HostClock) {
+    init(index: Int, zone: Int, isBilibili: Bool, clock: HostClock) {
         self.index = index
         self.zone = zone
         zoneName = Host.zoneName(zone)
         address = "10.0.0.\(index):7171"
-        self.isGo = isGo
+        self.isBilibili = isBilibili
         self.clock = clock
     }
 
-    var name: String { isGo ? "g\(index)" : "n\(index)" }
+    var name: String { isBilibili ? "g\(index)" : "n\(index)" }
     var isRunning: Bool { if case .none = process { false } else { true } }
 
     var own: OwnNode? {
         if case .own(let node) = process { node } else { nil }
     }
 
-    var go: GoNode? {
-        if case .go(let node) = process { node } else { nil }
+    var bilibili: BilibiliNode? {
+        if case .bilibili(let node) = process { node } else { nil }
     }
 
     /// Whether a client that asks now is answered.
@@ -87,14 +87,15 @@ final class OwnNode {
     let id: NodeID
 
     init(
-        settings: NodeSettings, goSettings: GoSettings, id: NodeID, seed: UInt64, now: Moment
+        settings: NodeSettings, bilibiliSettings: BilibiliSettings, id: NodeID, seed: UInt64,
+        now: Moment
     ) {
         self.settings = settings
         self.id = id
         node = Node(
             settings: settings, id: id, seed: seed, now: now,
             scheduleFormat: ScheduleFormat(.auto))
-        translator = Translator(goSettings, seed: seed)
+        translator = Translator(bilibiliSettings, seed: seed)
     }
 
     /// Reads in place: a getter of `node` would copy it whole.

@@ -7,7 +7,7 @@ package struct Options: Sendable {
     /// How many nodes each zone has.
     var nodes: [Int] = [1]
     /// The indexes of the nodes that are Go nodes.
-    var goNodes: [Int] = []
+    var bilibiliNodes: [Int] = []
     var providers = 10
     var watchers = 5
     var apps = 3
@@ -82,12 +82,12 @@ package struct Options: Sendable {
         garbage = random.number(1...100)
         faultsEach = random.number(1...3)
         changeInterval = random.number(3...40) * TimeSpan.second
-        if faults.contains(.goNodes), count > 1 {
-            for node in 0..<count where random.chance(400) { goNodes.append(node) }
-            if goNodes.count == count { goNodes.removeLast() }
+        if faults.contains(.bilibiliNodes), count > 1 {
+            for node in 0..<count where random.chance(400) { bilibiliNodes.append(node) }
+            if bilibiliNodes.count == count { bilibiliNodes.removeLast() }
         }
         // A Go node forgets nodes that are not in its registry, even its seeds.
-        if !goNodes.isEmpty { faults.remove(.fewSeeds) }
+        if !bilibiliNodes.isEmpty { faults.remove(.fewSeeds) }
         drawLater()
         drawHealth()
         var actions = SplitMix64(seed: seed, stream: 11)
@@ -115,7 +115,9 @@ package struct Options: Sendable {
             addFarClients()
         }
         var disks = SplitMix64(seed: seed, stream: 20)
-        if faults.contains(.stores), goNodes.isEmpty, faults.isDisjoint(with: Self.hidingStores) {
+        if faults.contains(.stores), bilibiliNodes.isEmpty,
+            faults.isDisjoint(with: Self.hidingStores)
+        {
             for kind in [.oldStores, .lostStores] as [FaultKind] where disks.chance(250) {
                 faults.insert(kind)
             }
@@ -133,7 +135,7 @@ package struct Options: Sendable {
 
     /// Beside these, a node may rightly fail to hear its peers' memory, or to refill its store.
     private static let hidingStores: Set<FaultKind> = [
-        .releases, .garbage, .tightLimits, .brokenNode, .goNodes,
+        .releases, .garbage, .tightLimits, .brokenNode, .bilibiliNodes,
     ]
 
     /// A backlog needs many busy providers, and a horizon needs time for leases to end. Half of
@@ -142,9 +144,9 @@ package struct Options: Sendable {
         if random.chance(500) {
             faults.formIntersection([.checks, .drains, .kills, .traffic, .stores, .drift])
         }
-        faults.remove(.goNodes)
+        faults.remove(.bilibiliNodes)
         faults.formUnion([.slowLinks, .thinLinks])
-        (goNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
+        (bilibiliNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
         (providers, watchers) = (random.number(40...100), min(watchers, 3))
         link.bytesPerSecondWhileThin = random.number(150...600)
         seconds = max(seconds, random.number(100...180))
@@ -154,7 +156,7 @@ package struct Options: Sendable {
     /// So few providers are behind the cut that only their zone is protected.
     private mutating func addFarClients() {
         faults = faults.intersection([.stores, .drift, .duplication]).union([.farClients])
-        (goNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
+        (bilibiliNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
         (providers, watchers, seconds) = (30, min(watchers, 3), 130)
         changeInterval = 10 * TimeSpan.minute
     }
@@ -176,20 +178,20 @@ package struct Options: Sendable {
         case 6..<10: addCorrectedClock()
         default: break
         }
-        if nodes.count > 1, goNodes.isEmpty, random.chance(250) { faults.insert(.slowLinks) }
+        if nodes.count > 1, bilibiliNodes.isEmpty, random.chance(250) { faults.insert(.slowLinks) }
     }
 
     /// The guarantee is about one broken node in a cluster that is otherwise sound.
     private mutating func addBrokenNode() {
         faults = faults.intersection([.kills, .drift]).union([.brokenNode, .checks, .stores])
-        (goNodes, ceiling, seconds) = ([], TimeSpan.hour, 160)
+        (bilibiliNodes, ceiling, seconds) = ([], TimeSpan.hour, 160)
         changeInterval = 5 * changeInterval
     }
 
     private mutating func addCorrectedClock() {
         faults.formIntersection([.drains, .zoneCuts, .stores])
         faults.formUnion([.correctedClock, .partitions, .traffic])
-        (goNodes, ceiling, seconds, faultsEach) = ([], TimeSpan.hour, max(seconds, 60), 3)
+        (bilibiliNodes, ceiling, seconds, faultsEach) = ([], TimeSpan.hour, max(seconds, 60), 3)
     }
 
     /// An outage needs ports, and time for leases to end. Most such worlds have traffic rules, and
@@ -197,7 +199,7 @@ package struct Options: Sendable {
     private mutating func addOutages(_ random: inout SplitMix64) {
         if random.chance(700) {
             faults.formIntersection([.checks, .drains, .actions, .schedules, .drift])
-            (goNodes, ceiling) = ([], TimeSpan.hour)
+            (bilibiliNodes, ceiling) = ([], TimeSpan.hour)
         }
         faults.formUnion([.outages, .kills, .stores])
         if random.chance(700) { faults.insert(.traffic) }
@@ -219,9 +221,9 @@ package struct Options: Sendable {
         faults.insert(.checks)
         for kind in FaultKind.ofHealth where random.chance(500) { faults.insert(kind) }
         guard random.chance(700) else { return }
-        faults.subtract(FaultKind.blurringLinks.union([.goNodes, .releases]))
+        faults.subtract(FaultKind.blurringLinks.union([.bilibiliNodes, .releases]))
         faults.insert(.stores)
-        (goNodes, ceiling) = ([], TimeSpan.hour)
+        (bilibiliNodes, ceiling) = ([], TimeSpan.hour)
         if random.chance(500) { faults.subtract(NewestWriteChecker.reordering) }
     }
 
@@ -239,7 +241,7 @@ package struct Options: Sendable {
 
     package mutating func remove(_ kind: FaultKind) {
         guard faults.remove(kind) != nil else { return }
-        if kind == .goNodes { goNodes = [] }
+        if kind == .bilibiliNodes { bilibiliNodes = [] }
         removed.append(kind)
     }
 
@@ -265,7 +267,7 @@ package struct Options: Sendable {
         case .outages: addOutages(&random)
         case .brokenNode: addBrokenNode()
         case .correctedClock: addCorrectedClock()
-        case .slowLinks: faults.remove(.goNodes)
+        case .slowLinks: faults.remove(.bilibiliNodes)
         case .lostStores: faults = faults.subtracting(Self.hidingStores).union([.stores])
         case .oldStores, .closedFirewall, .relayChanges:
             faults = faults.subtracting(Self.hidingStores).union([.stores, .oldStores])
@@ -284,7 +286,7 @@ package struct Options: Sendable {
         default: break
         }
         faults.insert(kind)
-        if !faults.contains(.goNodes) { goNodes = [] }
+        if !faults.contains(.bilibiliNodes) { bilibiliNodes = [] }
     }
 
     package mutating func limit(providers: Int? = nil, watchers: Int? = nil, seconds: Int? = nil) {
@@ -328,7 +330,7 @@ package struct Options: Sendable {
 
     package var description: String {
         let kinds = activeFaults.map(\.rawValue).joined(separator: ",")
-        return "seed \(seed): nodes per zone \(nodes), Go nodes \(goNodes), "
+        return "seed \(seed): nodes per zone \(nodes), Go nodes \(bilibiliNodes), "
             + "\(providers) providers, \(watchers) watchers, \(apps) apps, "
             + "faults for \(seconds) s, "
             + "lease \(lease / TimeSpan.second) s, ceiling \(ceiling / TimeSpan.second) s, "
@@ -358,9 +360,9 @@ package struct Options: Sendable {
         // Two nodes that have lost each other find each other again through a third one. Each of
         // them is compared with the third one, and only then are the two compared with each other.
         let rejoining = faults.contains(.fewSeeds) ? 20 * TimeSpan.second : .zero
-        if goNodes.isEmpty { return 20 * TimeSpan.second + rejoining }
+        if bilibiliNodes.isEmpty { return 20 * TimeSpan.second + rejoining }
         // During its startup protection a Go node answers no reads of other nodes either.
-        let protection = startupProtection > .zero ? GoNode.startupProtection : .zero
+        let protection = startupProtection > .zero ? BilibiliNode.startupProtection : .zero
         return 20 * TimeSpan.second + rejoining + fetchAllInterval + protection
     }
 

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Requests and answers of nodes, as numbers for the digest and as words for people.
 enum Signature {

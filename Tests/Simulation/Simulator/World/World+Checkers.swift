@@ -33,7 +33,8 @@ extension World {
         return [
             TimestampChecker(), LeaseChecker(), LoopChecker(), ResurrectionChecker(), AckChecker(),
             BoundChecker(), WatcherChecker(), WakeChecker(), SignChecker(), VisibilityChecker(),
-            GoNodeChecker(), ProtectionChecker(), DeadChecker(), ListChecker(), VersionChecker(),
+            BilibiliNodeChecker(), ProtectionChecker(), DeadChecker(), ListChecker(),
+            VersionChecker(),
             ReplacementChecker(),
         ]
     }

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// How processes start and end.
 extension World {
@@ -21,21 +21,21 @@ extension World {
         let seeds = known.map {
             ClusterSettings.ConfiguredNode(address: $0.address, zone: $0.zoneName)
         }
-        if host.isGo {
-            let node = GoNode(
+        if host.isBilibili {
+            let node = BilibiliNode(
                 zone: host.zoneName, address: host.address, hostname: "node\(host.index)",
                 seeds: seeds,
                 protectedUntil: options.startupProtection > .zero
-                    ? moment.monotonic + GoNode.startupProtection : .min,
+                    ? moment.monotonic + BilibiliNode.startupProtection : .min,
                 seed: nodeRandom.next())
-            host.process = .go(node)
+            host.process = .bilibili(node)
             node.start()
             return carryOut(node, host)
         }
         let id = NodeID(nodeRandom.next())
         host.process = .own(
             OwnNode(
-                settings: settings(host, seeds), goSettings: goSettings, id: id,
+                settings: settings(host, seeds), bilibiliSettings: bilibiliSettings, id: id,
                 seed: nodeRandom.next(), now: moment))
         see(.started(host))
         var batch = Batch()
@@ -93,8 +93,8 @@ extension World {
         return settings
     }
 
-    private var goSettings: GoSettings {
-        var settings = GoSettings()
+    private var bilibiliSettings: BilibiliSettings {
+        var settings = BilibiliSettings()
         settings.renewalAgeMax = options.lease / 3
         settings.fetchAllInterval = options.fetchAllInterval
         if options.faults.contains(.tightLimits) {
@@ -155,7 +155,7 @@ extension World {
         host.disk.isDoomed = false
         switch host.process {
         case .none: break
-        case .go(let node):
+        case .bilibili(let node):
             node.stop()
             carryOut(node, host)
             end(host)
@@ -168,7 +168,7 @@ extension World {
 
     // MARK: Go nodes
 
-    func receive(_ message: Message, at host: Host, _ node: GoNode) {
+    func receive(_ message: Message, at host: Host, _ node: BilibiliNode) {
         let id = RequestID(nextRequest)
         nextRequest += 1
         let moment = host.clock.moment(at: now)
@@ -180,7 +180,7 @@ extension World {
         carryOut(node, host)
     }
 
-    func carryOut(_ node: GoNode, _ host: Host) {
+    func carryOut(_ node: BilibiliNode, _ host: Host) {
         let acts = node.acts
         node.acts = []
         for act in acts {
@@ -193,34 +193,35 @@ extension World {
             case .listen:
                 host.isListening = true
                 trace.add(now, host.name, "listens", "")
-                queue.push(.goTicked(host: host.index, incarnation: host.incarnation), at: now)
+                queue.push(
+                    .bilibiliTicked(host: host.index, incarnation: host.incarnation), at: now)
             }
         }
     }
 
-    private func answer(_ id: RequestID, _ answer: GoNode.Reply, _ host: Host) {
+    private func answer(_ id: RequestID, _ answer: BilibiliNode.Reply, _ host: Host) {
         guard let request = pending.removeValue(forKey: id.rawValue) else { return }
         trace.fold(Int64(answer.code))
-        var isToGo = true
-        if case .host(let index, _, _) = request.sender { isToGo = hosts[index].isGo }
+        var isToBilibili = true
+        if case .host(let index, _, _) = request.sender { isToBilibili = hosts[index].isBilibili }
         var peer = NodeRequest.nodes
         if case .peer(let asked) = request.request { peer = asked }
         reply(
             to: request.sender, from: host,
             Delivery.reply(
-                answer, to: peer, isToGo: isToGo, wall: host.clock.moment(at: now).wall),
+                answer, to: peer, isToBilibili: isToBilibili, wall: host.clock.moment(at: now).wall),
             ClientAnswer(code: answer.code, seen: nil))
     }
 
-    func goTicked(_ host: Host, _ incarnation: Int) {
-        guard host.incarnation == incarnation, let node = host.go else { return }
+    func bilibiliTicked(_ host: Host, _ incarnation: Int) {
+        guard host.incarnation == incarnation, let node = host.bilibili else { return }
         if host.isPaused {
-            return host.inbox.append(.goTicked(host: host.index, incarnation: incarnation))
+            return host.inbox.append(.bilibiliTicked(host: host.index, incarnation: incarnation))
         }
         node.tick(at: host.clock.moment(at: now))
         carryOut(node, host)
         queue.push(
-            .goTicked(host: host.index, incarnation: incarnation),
-            at: now + GoNode.renewalInterval)
+            .bilibiliTicked(host: host.index, incarnation: incarnation),
+            at: now + BilibiliNode.renewalInterval)
     }
 }

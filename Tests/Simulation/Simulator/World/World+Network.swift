@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Messages between hosts, and from clients.
 extension World {
@@ -12,7 +12,7 @@ extension World {
         trace.fold(call.id)
         trace.fold(Signature.of(call.request))
         trace.add(now, host.name, "-> \(name(of: call.address))", Signature.text(call.request))
-        if !host.isGo { see(.sent(host, call)) }
+        if !host.isBilibili { see(.sent(host, call)) }
         let deadline = host.clock.moment(at: now).monotonic + call.timeout
         queue.push(
             .timedOut(host: host.index, incarnation: host.incarnation, call: call.id),
@@ -40,7 +40,7 @@ extension World {
         switch host.process {
         case .none: break
         case .own: if let message = decode(message, at: host) { receive(message, at: host) }
-        case .go(let node): receive(message, at: host, node)
+        case .bilibili(let node): receive(message, at: host, node)
         }
     }
 
@@ -93,7 +93,7 @@ extension World {
         trace.add(
             now, host.name, "<- \(name(of: request.address))",
             "\(Signature.name(request.request)): \(Signature.text(reply.outcome))")
-        if !host.isGo { see(.replied(host, request, reply)) }
+        if !host.isBilibili { see(.replied(host, request, reply)) }
         switch host.process {
         case .none: break
         case .own:
@@ -102,7 +102,7 @@ extension World {
             var reply = reply
             if host.release == .earlier { reply.version = .v1 }
             carryOut(own.translator.answered(call, reply, at: now), host)
-        case .go(let node):
+        case .bilibili(let node):
             node.replied(call, reply, at: host.clock.moment(at: now))
             carryOut(node, host)
         }

@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Steps of the nodes of this project, and their effects.
 extension World {
@@ -159,12 +159,13 @@ extension World {
             request: message.content, arrived: now, monotonic: moment.monotonic,
             sent: message.sent ?? now, step: stepCount + 1)
         var batch = Batch()
-        var isFromGo = false
-        if case .host(let index, _, _) = message.sender { isFromGo = hosts[index].isGo }
+        var isFromBilibili = false
+        if case .host(let index, _, _) = message.sender { isFromBilibili = hosts[index].isBilibili }
         if case .client(let client) = message.content, client.isWrite {
             return write(client, id, host, request)
         }
-        Delivery.put(message.content, id, isFromGo: isFromGo, in: message.version, into: &batch)
+        Delivery.put(
+            message.content, id, isFromBilibili: isFromBilibili, in: message.version, into: &batch)
         connect(message.sender, to: host, &batch)
         pending[id.rawValue] = request
         if case .watcher(let index, let serial) = message.sender {
@@ -198,7 +199,7 @@ extension World {
         let moment = host.clock.moment(at: now)
         let peers = host.own?.node.peerReports(at: moment) ?? []
         var batch = Batch()
-        Delivery.put(.client(client), id, isFromGo: false, into: &batch)
+        Delivery.put(.client(client), id, isFromBilibili: false, into: &batch)
         connect(request.sender, to: host, &batch)
         writing = Writing(
             number: number, kind: kind, key: key, before: before, wall: moment.wall, host: host,

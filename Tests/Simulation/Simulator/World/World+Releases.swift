@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import DiscoveryWire
 
 /// Worlds with several releases. Only there do exchanges pass through their bytes, which is slow.

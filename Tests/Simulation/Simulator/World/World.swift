@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 package import DiscoveryCore
-import DiscoveryGoNodes
 
 /// A cluster with its network, its machines and its clients, in one thread and from one seed.
 ///
@@ -112,7 +112,7 @@ package final class World {
         case .listened(let host, let incarnation): listened(hosts[host], incarnation)
         case .saved(let host, let incarnation): saved(hosts[host], incarnation)
         case .input(let host, let incarnation, let input): feed(input, to: hosts[host], incarnation)
-        case .goTicked(let host, let incarnation): goTicked(hosts[host], incarnation)
+        case .bilibiliTicked(let host, let incarnation): bilibiliTicked(hosts[host], incarnation)
         case .provider(let index, let serial): providerWoke(index, serial)
         case .providerAnswered(let index, let serial, let answer):
             providerAnswered(index, serial, answer)
@@ -206,7 +206,7 @@ package final class World {
                 if options.faults.contains(.drift) { clock.drift = drift }
                 hosts.append(
                     Host(
-                        index: index, zone: zone, isGo: options.goNodes.contains(index),
+                        index: index, zone: zone, isBilibili: options.bilibiliNodes.contains(index),
                         clock: clock))
             }
         }

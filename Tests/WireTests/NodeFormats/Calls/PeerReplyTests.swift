@@ -1,8 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import DiscoveryBilibiliNodes
 @testable import DiscoveryCore
-@testable import DiscoveryGoNodes
 @testable import DiscoveryWire
 
 /// Answers of other nodes: what Go nodes were recorded to answer, and what no node should.
@@ -60,7 +60,7 @@ import Testing
     }
 
     private func holdings(_ records: [Record], skipped: Int = 0) -> PeerAnswer.Outcome {
-        .all(GoHoldings(records, skipped: skipped, buckets: ClusterSettings().buckets))
+        .all(BilibiliHoldings(records, skipped: skipped, buckets: ClusterSettings().buckets))
     }
 
     @Test(arguments: [("1", Record.noHeartbeat), ("2", 7)])
@@ -329,7 +329,7 @@ import Testing
     }
 
     @Test func `each request has its question`() {
-        let write = GoWrite(
+        let write = BilibiliWrite(
             key: InstanceKey(packed: [1, 1, 1, 1, 1, 1, 1, 1]), version: 1, action: .renew,
             isSameZone: true)
         let table: [(PeerRequest.Content, PeerReplyReader.Question)] = [

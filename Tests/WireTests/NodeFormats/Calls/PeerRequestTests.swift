@@ -1,8 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import DiscoveryBilibiliNodes
 @testable import DiscoveryCore
-@testable import DiscoveryGoNodes
 @testable import DiscoveryWire
 
 /// What this node sends to others: the bytes that Go nodes were recorded to send each other. Our
@@ -10,12 +10,14 @@ import Testing
 @Suite struct PeerRequestTests {
     private static let stamp: RecordVersion = 1_700_000_000_123_456_789
 
-    private func write(_ action: GoWrite.Action, isSameZone: Bool = true) throws -> GoWrite {
+    private func write(_ action: BilibiliWrite.Action, isSameZone: Bool = true) throws
+        -> BilibiliWrite
+    {
         let key = try #require(
             InstanceKey(
                 env: bytes("dev"), appid: bytes("cap.a"), zone: bytes("sh001"),
                 hostname: bytes("h1")))
-        return GoWrite(
+        return BilibiliWrite(
             key: key, region: bytes("sh"), version: Self.stamp, action: action,
             isSameZone: isSameZone)
     }
@@ -33,7 +35,7 @@ import Testing
     }
 
     /// The form that is posted to `target`.
-    private func form(_ write: GoWrite, to target: String) -> String {
+    private func form(_ write: BilibiliWrite, to target: String) -> String {
         let message = PeerRequestWriter.write(.write(write))
         #expect(message.isPost && message.contentType == "application/x-www-form-urlencoded")
         #expect(message.target == target)

@@ -74,7 +74,7 @@ extension NodeStatus.Member {
         body.zone = entry.zone
         body.version = version
         body.isReachable = isReachable
-        body.isBilibili = link?.kind == .go
+        body.isBilibili = link?.kind == .bilibili
         if let link, link.isTarget {
             body.writesQueued = link.writesQueued
             body.lagMilliseconds = link.lag / TimeSpan.millisecond

@@ -1,5 +1,5 @@
+package import DiscoveryBilibiliNodes
 package import DiscoveryCore
-package import DiscoveryGoNodes
 
 /// Reads the answers of other nodes: JSON as Go nodes write it, or the bytes of an exchange.
 /// Anything else becomes a sentence for the log.
@@ -69,7 +69,7 @@ package enum PeerReplyReader {
                 skipped += 1
             }
         }
-        return .all(GoHoldings(records, skipped: skipped, buckets: buckets))
+        return .all(BilibiliHoldings(records, skipped: skipped, buckets: buckets))
     }
 
     /// Reads the answer to an exchange. A refusal is in JSON.

@@ -1,5 +1,5 @@
+package import DiscoveryBilibiliNodes
 import DiscoveryCore
-package import DiscoveryGoNodes
 
 /// A request to another node, ready for a client of HTTP.
 package struct PeerMessage: Equatable, Sendable {
@@ -44,7 +44,7 @@ package enum PeerRequestWriter {
         return post(.exchange, exchangeType, body)
     }
 
-    private static func post(_ write: GoWrite) -> PeerMessage {
+    private static func post(_ write: BilibiliWrite) -> PeerMessage {
         switch write.action {
         case .register(let state): post(.register, formType, form(write, state))
         case .renew: post(.renew, formType, form(write, latest: nil))
@@ -52,8 +52,8 @@ package enum PeerRequestWriter {
         }
     }
 
-    private static func form(_ write: GoWrite, _ state: Record.State) -> [UInt8] {
-        let content = state.contentForGoNodes.unpacked
+    private static func form(_ write: BilibiliWrite, _ state: Record.State) -> [UInt8] {
+        let content = state.contentForBilibili.unpacked
         let key = write.key
         var form = FormWriter()
         for address in content.addrs { form.append("addrs", address.span) }
@@ -67,14 +67,14 @@ package enum PeerRequestWriter {
         form.append("reg_timestamp", state.registered.nanoseconds)
         form.append("region", content.region.span)
         form.append("replication", write.isSameZone)
-        form.append("status", Int64(state.statusForGoNodes.rawValue))
+        form.append("status", Int64(state.statusForBilibili.rawValue))
         form.append("version", content.version.span)
         form.append("zone", key.zone, of: key)
         return form.bytes
     }
 
     /// `latest`: only for a cancel. A Go node takes it for the application's timestamp.
-    private static func form(_ write: GoWrite, latest: Int64?) -> [UInt8] {
+    private static func form(_ write: BilibiliWrite, latest: Int64?) -> [UInt8] {
         let key = write.key
         var form = FormWriter()
         form.append("appid", key.appid, of: key)

@@ -1,15 +1,15 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import TestSupport
 import Testing
 
 /// How a Go node, which can only tell everything at once, is compared with.
-struct GoComparisonTests {
+struct BilibiliComparisonTests {
     private let alive = PeerAnswer.Outcome.answered(code: 0, nil)
-    private let settings = GoSettings()
+    private let settings = BilibiliSettings()
 
-    private func holdings(_ hosts: String...) -> GoHoldings {
-        GoHoldings(hosts.map { record($0) }, skipped: 0, buckets: 8)
+    private func holdings(_ hosts: String...) -> BilibiliHoldings {
+        BilibiliHoldings(hosts.map { record($0) }, skipped: 0, buckets: 8)
     }
 
     private func outcome(_ line: TestLine, _ call: UInt64) -> PeerReply.Outcome? {
@@ -17,7 +17,7 @@ struct GoComparisonTests {
     }
 
     @Test func `everything is fetched once, and answers all questions of a comparison`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         let held = holdings("h1", "h2")
         let sums = line.call(.compare(digest: 5))
         #expect(line.contents == [.fetchAll])
@@ -53,7 +53,7 @@ struct GoComparisonTests {
     }
 
     @Test func `between two comparisons a Go node is only asked whether it is there`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
         for isThere in [true, false] {
@@ -67,7 +67,7 @@ struct GoComparisonTests {
 
     /// Asks every ten seconds for an hour, and says when everything was fetched.
     private func fetches(seed: UInt64, _ answer: PeerAnswer.Outcome) -> [Instant] {
-        let line = TestLine.toGoNode(seed: seed)
+        let line = TestLine.toBilibili(seed: seed)
         var times: [Instant] = []
         while line.now < Instant(after: .hour) {
             let call = line.call(.compare(digest: 5))
@@ -112,7 +112,7 @@ struct GoComparisonTests {
     }
 
     @Test func `a Go node that was lost is compared with soon after it is back`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
         line.now += 10 * TimeSpan.second
@@ -124,7 +124,7 @@ struct GoComparisonTests {
     }
 
     @Test func `a Go node that lacked something is compared with again soon, but only once`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         let ours = record("h1")
         let entry = Entries.Entry(key: ours.key, version: ours.version, digest: ours.digest)
         let entries = Entries(buckets: Array(0..<8), instances: [entry])
@@ -145,7 +145,7 @@ struct GoComparisonTests {
     }
 
     @Test func `a question about parts without a comparison is answered later`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         for hasCompared in [false, true] {
             if hasCompared {
                 // The second answer ends the comparison.

@@ -1,8 +1,8 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// How a Go node passes writes on: once to each receiver, whatever comes of it.
-extension GoNode {
+extension BilibiliNode {
     enum Action { case register, renew, cancel }
 
     typealias Neighbours = (peers: [String], zones: [[String]])
@@ -13,7 +13,8 @@ extension GoNode {
         guard isAnnounced else { return neighboursBeforeAnnouncing }
         var peers: [String] = []
         var zones: [(name: [UInt8], addresses: [String])] = []
-        for key in sortedKeys where key.packed[key.appid.range].elementsEqual(GoNode.nodesAppID) {
+        for key in sortedKeys
+        where key.packed[key.appid.range].elementsEqual(BilibiliNode.nodesAppID) {
             guard let address = instances[key]?.content.unpacked.addrs.first else { continue }
             // Go's url.Parse ends the host at a slash, not at the comma of joined addresses.
             let host = address.dropFirst("http://".count).prefix { $0 != UInt8(ascii: "/") }
@@ -80,19 +81,19 @@ extension GoNode {
         _ id: RequestID?, _ key: InstanceKey, _ action: Action, _ content: InstanceContent,
         _ status: InstanceStatus, _ version: RecordVersion, to address: String, isSameZone: Bool
     ) {
-        let write: GoWrite.Action =
+        let write: BilibiliWrite.Action =
             switch action {
             case .register:
                 .register(
                     Record.State(
-                        content: GoNode.joined(content), status: status, registered: .epoch,
+                        content: BilibiliNode.joined(content), status: status, registered: .epoch,
                         upSince: .epoch))
             case .renew: .renew
             case .cancel: .cancel
             }
         call(
             .write(
-                GoWrite(
+                BilibiliWrite(
                     key: key, region: Array("sh".utf8), version: version, action: write,
                     isSameZone: isSameZone)),
             CallPurpose(
@@ -118,7 +119,7 @@ extension GoNode {
             .call(
                 NodeCall(
                     id: id, address: purpose.address, request: request,
-                    timeout: GoNode.callTimeout)))
+                    timeout: BilibiliNode.callTimeout)))
     }
 
     func replied(_ call: UInt64, _ reply: PeerAnswer, at now: Moment) {
@@ -137,7 +138,7 @@ extension GoNode {
         }
         if purpose.request == nil, purpose.key == nil { return pulled(nil, at: now) }
         guard let id = purpose.request else { return }
-        if purpose.isSet, GoNode.isError(reply.outcome) { callOffSets(of: id) }
+        if purpose.isSet, BilibiliNode.isError(reply.outcome) { callOffSets(of: id) }
         settle(id)
     }
 
@@ -157,7 +158,7 @@ extension GoNode {
     /// Registers the version of the other node here, as if that node had sent it.
     private func adopt(_ record: Record, _ purpose: CallPurpose, at now: Moment) {
         guard let state = record.state else { return }
-        let content = GoNode.joined(state.content)
+        let content = BilibiliNode.joined(state.content)
         _ = store(record.key, content, state.status, version: record.version, at: now)
         if purpose.isSameZone { return }
         replicate(

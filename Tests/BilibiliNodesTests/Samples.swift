@@ -21,7 +21,7 @@ func record(_ host: String, version: RecordVersion = 7, age: TimeSpan = 0) -> Re
 
 extension Changes {
     mutating func renew(_ host: String, version: RecordVersion = 7, age: TimeSpan = 0) {
-        let packed = GoNodesTests.key(host).packed
+        let packed = BilibiliNodesTests.key(host).packed
         let range = ByteRange(start: bytes.count, count: packed.count)
         bytes += packed
         renewals.append(Renewal(key: range, version: version, age: age))

@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
 /// Settings for calls to Go nodes. Durations are nanoseconds.
-package struct GoSettings: Sendable, Equatable {
+package struct BilibiliSettings: Sendable, Equatable {
     /// How long a Go node may take to answer a write, or the question whether it is reachable.
     package var callTimeout = 2 * TimeSpan.second
     /// How long a Go node may take to tell everything.

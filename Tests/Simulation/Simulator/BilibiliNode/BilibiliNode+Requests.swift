@@ -1,8 +1,8 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// How a Go node answers requests, and which of them it passes on.
-extension GoNode {
+extension BilibiliNode {
     func handle(_ id: RequestID, _ content: Message.Content, at now: Moment) {
         switch content {
         case .left: break
@@ -46,11 +46,11 @@ extension GoNode {
         }
     }
 
-    private func handle(_ id: RequestID, _ write: GoWrite, at now: Moment) {
+    private func handle(_ id: RequestID, _ write: BilibiliWrite, at now: Moment) {
         switch write.action {
         case .register(let state):
             register(
-                id, write.key, state.contentForGoNodes, state.statusForGoNodes,
+                id, write.key, state.contentForBilibili, state.statusForBilibili,
                 version: write.version > .zero ? write.version : RecordVersion(at: now.wall),
                 replicates: !write.isSameZone, isOnlyOwnZone: true, at: now)
         case .renew:

@@ -13,7 +13,7 @@ package struct Translator {
     }
 
     private enum Kind {
-        case unknown, own, go
+        case unknown, own, bilibili
     }
 
     /// What is known of the node at one address.
@@ -27,7 +27,7 @@ package struct Translator {
         var fetched: Instant?
         var nextFetch = Instant.min
         /// What the Go node held at that time; kept until the next comparison.
-        var holdings: GoHoldings?
+        var holdings: BilibiliHoldings?
         /// When `holdings` came, or a comparison last needed them.
         var holdingsUsed = Instant.min
         /// The value of `fetched` when `verifySoon` last brought a fetch forward.
@@ -43,7 +43,7 @@ package struct Translator {
             /// Asks a Go node whether it is reachable. If it is, Core is given this reply.
             case greeting(ExchangeReply)
             case fetching
-            case delivering(GoDelivery)
+            case delivering(BilibiliDelivery)
         }
 
         var call: PeerCall
@@ -53,7 +53,7 @@ package struct Translator {
         var isSecondAttempt = false
     }
 
-    private let settings: GoSettings
+    private let settings: BilibiliSettings
     private var random: SplitMix64
     private var nodes: [String: KnownNode] = [:]
     private var jobs: [UInt64: Job] = [:]
@@ -66,7 +66,7 @@ package struct Translator {
     /// and go.
     private static let nodesMax = 1_024
 
-    package init(_ settings: GoSettings, seed: UInt64) {
+    package init(_ settings: BilibiliSettings, seed: UInt64) {
         self.settings = settings
         random = SplitMix64(seed: seed)
     }
@@ -103,7 +103,7 @@ package struct Translator {
         case .own:
             let version = nodes[call.address]?.version ?? .v1
             send(.exchange(call.exchange, version), for: call, .exchanging(version), call.timeout)
-        case .go: translate(call, at: now)
+        case .bilibili: translate(call, at: now)
         }
     }
 
@@ -111,7 +111,7 @@ package struct Translator {
         let node = nodes[call.address] ?? KnownNode()
         switch call.exchange {
         case .changes(let changes):
-            let delivery = GoDelivery(changes, settings, at: now)
+            let delivery = BilibiliDelivery(changes, settings, at: now)
             if delivery.isOver {
                 let greeting = Job.Stage.greeting(.changes(ChangesReply()))
                 return send(.nodes, for: call, greeting, settings.callTimeout)
@@ -162,7 +162,7 @@ package struct Translator {
                     "the address does not answer as a registry node, or the node is not ready yet"
                 return fail(job, reason, at: now)
             }
-            nodes[call.address, default: KnownNode()].kind = isOwn ? .own : .go
+            nodes[call.address, default: KnownNode()].kind = isOwn ? .own : .bilibili
             nodes[call.address]?.node = answer.node
             nodes[call.address]?.version = answer.version
             begin(call, at: now)
@@ -250,7 +250,7 @@ package struct Translator {
     /// Sends the next writes, or answers the call if all have been answered. `wall`: the time of
     /// the Go node, if it has just told it.
     private mutating func deliver(
-        _ delivery: GoDelivery, for call: PeerCall, wall: WallTime? = nil, at now: Instant
+        _ delivery: BilibiliDelivery, for call: PeerCall, wall: WallTime? = nil, at now: Instant
     ) {
         var delivery = delivery
         while delivery.underWayCount < settings.writesMax {

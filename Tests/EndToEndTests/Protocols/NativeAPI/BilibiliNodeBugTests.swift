@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEndTests.OneNode {
     /// What a Go node was observed to get wrong on its own, and this one must not.
-    @Suite(.alsoThroughForwarder) struct GoNodeBugTests {
+    @Suite(.alsoThroughForwarder) struct BilibiliNodeBugTests {
         let node: NodeProcess
 
         init() throws { node = try NodeProcess("[polls]\nhold_seconds = 2\n") }

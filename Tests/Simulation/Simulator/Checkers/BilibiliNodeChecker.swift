@@ -1,9 +1,9 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// Checks that a Go node that lacks an instance is told of it, and that a newer version on a Go
 /// node is taken over.
-final class GoNodeChecker: Checker {
+final class BilibiliNodeChecker: Checker {
     let name = "go-nodes"
     let seesSteps = true
     private static let bound = 5 * TimeSpan.second
@@ -51,7 +51,7 @@ final class GoNodeChecker: Checker {
         debts.append(
             Debt(
                 host: host, incarnation: host.incarnation, target: target, key: write.key,
-                due: world.now + GoNodeChecker.bound, newer: isNewer ? record?.version : nil))
+                due: world.now + BilibiliNodeChecker.bound, newer: isNewer ? record?.version : nil))
     }
 
     /// Whether the call was under way when its peer became unreachable. Such a call is repeated,
@@ -84,7 +84,7 @@ final class GoNodeChecker: Checker {
         }
         // A node does not take over a newer version of its own instance. It writes an even newer
         // one, at most every ten seconds.
-        let isNode = held.key.packed[held.key.appid.range].elementsEqual(GoNode.nodesAppID)
+        let isNode = held.key.packed[held.key.appid.range].elementsEqual(BilibiliNode.nodesAppID)
         if isNode || held.version >= newer { return nil }
         return "\(first.host.name) was told that \(Names.text(first.key)) has "
             + "\(Trace.version(newer)), and keeps \(Trace.version(held.version))"

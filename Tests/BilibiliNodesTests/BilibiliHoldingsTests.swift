@@ -2,15 +2,15 @@ import DiscoveryCore
 import TestSupport
 import Testing
 
-@testable import DiscoveryGoNodes
+@testable import DiscoveryBilibiliNodes
 
 /// What a Go node held, as an answer to comparisons.
-struct GoHoldingsTests {
+struct BilibiliHoldingsTests {
     private let hosts = (0..<50).map { "h\($0)" }
     private let all = Array(0..<8 as Range<UInt16>)
 
-    private func holdings(_ records: [Record], skipped: Int = 0) -> GoHoldings {
-        GoHoldings(records, skipped: skipped, buckets: 8)
+    private func holdings(_ records: [Record], skipped: Int = 0) -> BilibiliHoldings {
+        BilibiliHoldings(records, skipped: skipped, buckets: 8)
     }
 
     private func entry(_ record: Record) -> Entries.Entry {

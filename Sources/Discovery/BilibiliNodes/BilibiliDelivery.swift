@@ -1,7 +1,7 @@
 import DiscoveryCore
 
 /// Changes on their way to a Go node: one request per write or renewal, and the answers so far.
-struct GoDelivery {
+struct BilibiliDelivery {
     private enum Item {
         case record(Record)
         /// An index into `Changes.renewals`.
@@ -9,7 +9,7 @@ struct GoDelivery {
     }
 
     private let changes: Changes
-    private let settings: GoSettings
+    private let settings: BilibiliSettings
     /// When the changes left Core, monotonic. Their `age` has grown since.
     private let start: Instant
     private var items: [Item] = []
@@ -17,7 +17,7 @@ struct GoDelivery {
     private var underWay: [UInt64: Item] = [:]
     private(set) var reply = ChangesReply()
 
-    init(_ changes: Changes, _ settings: GoSettings, at now: Instant) {
+    init(_ changes: Changes, _ settings: BilibiliSettings, at now: Instant) {
         self.changes = changes
         self.settings = settings
         start = now
@@ -36,7 +36,7 @@ struct GoDelivery {
         }
     }
 
-    /// Whether the Go node is told of the item; see `GoSettings.renewalAgeMax`. An eviction is not
+    /// Whether the Go node is told of the item; see `BilibiliSettings.renewalAgeMax`. An eviction is not
     /// told, because a Go node finds out by itself.
     private func isTold(_ item: Item, at now: Instant) -> Bool {
         let age: TimeSpan
@@ -58,7 +58,7 @@ struct GoDelivery {
     var underWayCount: Int { underWay.count }
 
     /// The next write to send, which is known as `id` from now on; nil if all have been sent.
-    mutating func write(sentAs id: UInt64, at now: Instant) -> GoWrite? {
+    mutating func write(sentAs id: UInt64, at now: Instant) -> BilibiliWrite? {
         while next < items.count, !isTold(items[next], at: now) { next += 1 }
         guard next < items.count else { return nil }
         let item = items[next]
@@ -66,13 +66,13 @@ struct GoDelivery {
         underWay[id] = item
         switch item {
         case .record(let record):
-            return GoWrite(
+            return BilibiliWrite(
                 key: record.key, region: settings.region,
                 version: record.version, action: record.state.map { .register($0) } ?? .cancel,
                 isSameZone: changes.isSameZone)
         case .renewal(let index):
             let renewal = changes.renewals[Int(index)]
-            return GoWrite(
+            return BilibiliWrite(
                 key: changes.key(of: renewal), region: settings.region, version: renewal.version,
                 action: .renew,
                 isSameZone: changes.isSameZone)

@@ -7,18 +7,18 @@ import Testing
 
 extension SideBySideTests {
     /// A cluster with Go nodes in it: they are spoken to as they speak.
-    @Suite(.serialized) struct GoNodePeerTests {
+    @Suite(.serialized) struct BilibiliPeerTests {
         /// A node with a Go node in its zone and one in another. It has compared itself with both:
         /// a comparison that is still under way would tell them of what the test writes.
         private struct Mixed {
-            let near: GoNodePeer
-            let far: GoNodePeer
+            let near: BilibiliPeer
+            let far: BilibiliPeer
             let node: NodeProcess
 
             /// `all`: what both hold.
-            init(_ cluster: String = NodeGroup.allowed, all: String = GoNodePeer.nothing) throws {
-                near = try GoNodePeer(all: all)
-                far = try GoNodePeer(all: all)
+            init(_ cluster: String = NodeGroup.allowed, all: String = BilibiliPeer.nothing) throws {
+                near = try BilibiliPeer(all: all)
+                far = try BilibiliPeer(all: all)
                 node = try NodeProcess(
                     """
                     nodes = ["\(near.address)"]
@@ -182,8 +182,8 @@ extension SideBySideTests {
         @Test func `one that is slow to tell what it holds hears of what was written meanwhile`()
             throws
         {
-            let near = try GoNodePeer()
-            let far = try GoNodePeer()
+            let near = try BilibiliPeer()
+            let far = try BilibiliPeer()
             let isHeld = Atomic(true)
             near.answer { request in
                 guard request.route == "fetch/all" else { return nil }
@@ -215,7 +215,7 @@ extension SideBySideTests {
 
         @Test func `it is told that the node is there when the node can be called`() throws {
             let answers = Mutex<[Bool]>([])
-            let peer = try GoNodePeer()
+            let peer = try BilibiliPeer()
             peer.answer { request in
                 guard request.route == "register", request["appid"] == ["infra.discovery"],
                     let port = request["addrs"].first.flatMap(URL.init)?.port

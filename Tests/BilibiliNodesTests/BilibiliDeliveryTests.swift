@@ -1,10 +1,10 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import TestSupport
 import Testing
 
 /// What a Go node is told of changes, and what its answers mean.
-struct GoDeliveryTests {
+struct BilibiliDeliveryTests {
     private let done = PeerAnswer.Outcome.answered(code: 0, nil)
 
     private func reply(_ line: TestLine, _ call: UInt64) -> ChangesReply? {
@@ -14,14 +14,16 @@ struct GoDeliveryTests {
 
     @Test(arguments: [true, false])
     func `writes and renewals are told one by one, as Go nodes tell each other`(isSameZone: Bool) {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: isSameZone)
         let cancel = Record(key: key("h2"), version: 8, kind: .cancelled, age: TimeSpan.hour)
         changes.records = [record("h1"), cancel]
         changes.renew("h3", version: 9)
         let call = line.call(.changes(changes))
-        func write(_ host: String, _ version: RecordVersion, _ action: GoWrite.Action) -> GoWrite {
-            GoWrite(
+        func write(_ host: String, _ version: RecordVersion, _ action: BilibiliWrite.Action)
+            -> BilibiliWrite
+        {
+            BilibiliWrite(
                 key: key(host), region: Array("sh".utf8), version: version, action: action,
                 isSameZone: isSameZone)
         }
@@ -36,7 +38,7 @@ struct GoDeliveryTests {
     }
 
     @Test func `so many writes are under way at once, and one that hangs holds up no other`() {
-        let line = TestLine.toGoNode { $0.writesMax = 3 }
+        let line = TestLine.toBilibili { $0.writesMax = 3 }
         var changes = Changes(isSameZone: true)
         changes.records = (0..<10).map { record("h\($0)") }
         let call = line.call(.changes(changes))
@@ -54,7 +56,7 @@ struct GoDeliveryTests {
     /// Defect: the age was looked at once, and a slow node was told of a client for a whole lease
     /// that had not renewed for a minute.
     @Test func `what has grown too old while others were told is not told`() {
-        let line = TestLine.toGoNode { $0.writesMax = 1 }
+        let line = TestLine.toBilibili { $0.writesMax = 1 }
         var changes = Changes(isSameZone: true)
         changes.records = [record("h1"), record("h2", age: 20 * TimeSpan.second)]
         for host in ["h3", "h4"] { changes.renew(host) }
@@ -68,7 +70,7 @@ struct GoDeliveryTests {
     }
 
     @Test func `a node that falls silent is told all of it again by the caller`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         changes.records = (0..<3).map { record("h\($0)") }
         let call = line.call(.changes(changes))
@@ -84,8 +86,8 @@ struct GoDeliveryTests {
 
     /// A Go node begins a new lease with whatever it is told: two would keep the dead alive.
     @Test func `what was silent for long is not told, but a cancel is`() {
-        let line = TestLine.toGoNode()
-        let renewalAgeMax = GoSettings().renewalAgeMax
+        let line = TestLine.toBilibili()
+        let renewalAgeMax = BilibiliSettings().renewalAgeMax
         var changes = Changes(isSameZone: true)
         changes.records = [
             record("early", age: renewalAgeMax - 1), record("late", age: renewalAgeMax),
@@ -99,7 +101,7 @@ struct GoDeliveryTests {
     }
 
     @Test func `a drain is told although a start has kept the client from being heard`() throws {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         for (host, listening) in [("started", TimeSpan.second), ("running", TimeSpan.hour)] {
             var drained = record(host, age: TimeSpan.minute)
@@ -113,9 +115,10 @@ struct GoDeliveryTests {
     }
 
     @Test func `a silent instance is told just after an order has taken it out`() throws {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
-        for (host, age) in [("new", TimeSpan.second), ("old", GoSettings().withdrawalWindow)] {
+        for (host, age) in [("new", TimeSpan.second), ("old", BilibiliSettings().withdrawalWindow)]
+        {
             var silent = record(host, age: TimeSpan.hour)
             var state = try #require(silent.state)
             state.withdrawnFor = age
@@ -127,7 +130,7 @@ struct GoDeliveryTests {
     }
 
     @Test func `an instance is told once: a register renews it too`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         changes.records = [record("h1")]
         changes.renew("h1")
@@ -137,7 +140,7 @@ struct GoDeliveryTests {
     }
 
     @Test func `where nothing is left to tell the node is asked whether it is there`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         changes.renew("late", age: TimeSpan.hour)
         for isThere in [true, false] {
@@ -199,7 +202,7 @@ struct GoDeliveryTests {
 
     @Test(arguments: cases)
     func `what a Go node answers to a renewal and to a write`(_ example: Case) {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var renewal = Changes(isSameZone: true)
         renewal.renew("h1")
         var write = Changes(isSameZone: true)
@@ -215,7 +218,7 @@ struct GoDeliveryTests {
     }
 
     @Test func `the one write that a Go node cannot take is named, the others arrive`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         changes.records = ["h1", "bad", "h2"].map { record($0) }
         let call = line.call(.changes(changes))

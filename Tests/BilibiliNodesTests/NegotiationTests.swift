@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import Testing
 
 /// Which version of the exchange a node of this project is sent.

@@ -2,7 +2,7 @@ package import DiscoveryCore
 
 /// All that a Go node held at one moment, sorted into the buckets of anti-entropy. So a Go node can
 /// take part in anti-entropy, though its protocol has none.
-package struct GoHoldings: Equatable, Sendable {
+package struct BilibiliHoldings: Equatable, Sendable {
     package let digests: [UInt64]
     private let buckets: [[Record]]
     /// Instances that were left out while reading, because they break the limits here.

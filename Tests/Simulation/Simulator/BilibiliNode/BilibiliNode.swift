@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 
 /// A model of a node of bilibili/discovery, as its peers see it.
 ///
@@ -7,7 +7,7 @@ import DiscoveryGoNodes
 /// time, and before it answers. If one receiver does not take a set, the calls to all others are
 /// cancelled. It compares the versions of renewals only between nodes of one zone. It forgets its
 /// seeds once it has announced itself. It evicts by the wall clock, and tells no other node.
-final class GoNode {
+final class BilibiliNode {
     struct Stored {
         var content: InstanceContent
         var status: InstanceStatus
@@ -147,7 +147,7 @@ final class GoNode {
         var expired = sortedKeys.filter { key in
             guard let stored = instances[key] else { return false }
             let age = now.wall - stored.renewed
-            return age > TimeSpan.hour || (!isProtected && age > GoNode.lease)
+            return age > TimeSpan.hour || (!isProtected && age > BilibiliNode.lease)
         }
         let limit = instances.count - instances.count * 85 / 100
         while expired.count > limit {
@@ -160,7 +160,7 @@ final class GoNode {
 
     var selfKey: InstanceKey? {
         InstanceKey(
-            env: Array("dev".utf8), appid: GoNode.nodesAppID, zone: Array(zone.utf8),
+            env: Array("dev".utf8), appid: BilibiliNode.nodesAppID, zone: Array(zone.utf8),
             hostname: Array(hostname.utf8))
     }
 
@@ -200,7 +200,7 @@ final class GoNode {
                 Record.State(
                     content: stored.content, status: stored.status,
                     registered: stored.registered, upSince: stored.up)),
-            age: GoNode.age(now.wall - stored.renewed))
+            age: BilibiliNode.age(now.wall - stored.renewed))
     }
 
     /// The silence as it is read from a fetch/all. Negative if the clock was set back since,

@@ -6,7 +6,7 @@ import TestSupport
 
 /// A Go node, as far as another node sees it: writes down what it is sent, and answers as it is
 /// told.
-final class GoNodePeer {
+final class BilibiliPeer {
     struct Request: Sendable {
         var method: String
         var path: String
@@ -142,7 +142,7 @@ final class GoNodePeer {
             let count = unsafe recv(descriptor, &piece, piece.count, 0)
             if count < 0 { return errno == EAGAIN || errno == EINTR }
             connections[index].received += piece[..<count]
-            while let (request, end) = GoNodePeer.parse(connections[index].received) {
+            while let (request, end) = BilibiliPeer.parse(connections[index].received) {
                 connections[index].received.removeFirst(end)
                 let isKnown = !["balance", "registered", "why"].contains(request.route)
                 let body = isKnown ? serve(request) : "404 page not found"

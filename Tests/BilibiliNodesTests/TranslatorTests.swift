@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import TestSupport
 import Testing
 
@@ -92,10 +92,10 @@ struct TranslatorTests {
     }
 
     @Test func `a Go node that was replaced by a node of this project is sent the message`() {
-        let line = TestLine.toGoNode()
+        let line = TestLine.toBilibili()
         // A node of this project understands the requests of Go nodes too.
         _ = line.call(question)
-        line.answer(.all(GoHoldings([], skipped: 0, buckets: 8)), by: 3)
+        line.answer(.all(BilibiliHoldings([], skipped: 0, buckets: 8)), by: 3)
         let call = line.call(question)
         for _ in 0..<2 {
             #expect(line.contents == [.nodes])
@@ -144,7 +144,7 @@ struct TranslatorTests {
         let outcomes: [PeerAnswer.Outcome] = [
             .noAnswer("timed out"), .unable("HTTP 503"), .refused("HTTP 404"), .notAdmitted("-403"),
             alive, .answered(code: -404, nil), .answered(code: -409, record("h1", version: 9)),
-            .all(GoHoldings([record("h3")], skipped: 1, buckets: 8)), .exchanged(same),
+            .all(BilibiliHoldings([record("h3")], skipped: 1, buckets: 8)), .exchanged(same),
         ]
         var changes = Changes(isSameZone: false)
         changes.records = ["h1", "h2"].map { record($0) }

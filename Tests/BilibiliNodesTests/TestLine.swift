@@ -1,5 +1,5 @@
+import DiscoveryBilibiliNodes
 import DiscoveryCore
-import DiscoveryGoNodes
 import TestSupport
 
 /// A translator between a caller and one node, which a test plays both.
@@ -13,16 +13,16 @@ final class TestLine {
 
     static let address = "d2:7171"
 
-    init(seed: UInt64 = 1, _ change: (inout GoSettings) -> Void = { _ in }) {
-        var settings = GoSettings()
+    init(seed: UInt64 = 1, _ change: (inout BilibiliSettings) -> Void = { _ in }) {
+        var settings = BilibiliSettings()
         settings.region = Array("sh".utf8)
         change(&settings)
         translator = Translator(settings, seed: seed)
     }
 
     /// To a node that has told its kind already.
-    static func toGoNode(
-        seed: UInt64 = 1, _ change: (inout GoSettings) -> Void = { _ in }
+    static func toBilibili(
+        seed: UInt64 = 1, _ change: (inout BilibiliSettings) -> Void = { _ in }
     ) -> TestLine {
         let line = TestLine(seed: seed, change)
         _ = line.call(.changes(Changes(isSameZone: true)))
@@ -71,7 +71,7 @@ final class TestLine {
     var contents: [PeerRequest.Content] { requests.map(\.content) }
 
     /// The writes that the node has not answered yet.
-    var writes: [GoWrite] {
+    var writes: [BilibiliWrite] {
         contents.compactMap { if case .write(let write) = $0 { write } else { nil } }
     }
 }

@@ -11,7 +11,7 @@ package struct PeerRequest: Equatable, Sendable {
         /// GET fetch/all: only to Go nodes.
         case fetchAll
         /// POST register, renew or cancel, as Go nodes send each other.
-        case write(GoWrite)
+        case write(BilibiliWrite)
     }
 
     package let id: UInt64
@@ -32,7 +32,7 @@ package struct PeerRequest: Equatable, Sendable {
 }
 
 /// A write in the form in which Go nodes tell each other.
-package struct GoWrite: Equatable, Sendable {
+package struct BilibiliWrite: Equatable, Sendable {
     package enum Action: Equatable, Sendable {
         case register(Record.State)
         case renew
@@ -76,7 +76,7 @@ package struct PeerAnswer: Equatable, Sendable {
         /// The answer to `nodes` or `write`: its `code`, and the instance in `data` if there was
         /// one.
         case answered(code: Int, Record?)
-        case all(GoHoldings)
+        case all(BilibiliHoldings)
         case exchanged(ExchangeReply)
     }
 
