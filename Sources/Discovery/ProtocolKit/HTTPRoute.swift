@@ -18,7 +18,7 @@ package struct HTTPRoute {
     /// Finds a token where the protocol has it. Without one, the usual headers count.
     package var token: ((borrowing Request) -> [UInt8]?)?
     /// Whether a token that is nobody's is refused. Otherwise the caller counts as one without, and
-    /// a client that reads whole lists would take the hidden apps for gone.
+    /// a client that reads whole lists would take the denied apps for gone.
     package var refusesUnknownToken = false
     /// Whether a request that is refused as invalid is logged, because clients keep quiet about it.
     package var logsRefusals = false
@@ -105,7 +105,7 @@ extension Decoded {
         .operation(.renew(Renewal(key: batch.store(instance.key.packed))))
     }
 
-    /// Gives an order, or ends it if `value` is nil. `status`: a new one of the client itself.
+    /// Takes an operator action, or ends it if `value` is nil. `status`: the client's new status.
     package static func operatorAction(
         _ kind: OperatorActions.Kind, _ value: String?, for instance: Instance,
         status: InstanceStatus? = nil

@@ -180,14 +180,14 @@ package final class ListCache: Sendable {
     }
 
     /// The list is freed after the lock, because loops wait for that.
-    private func evict(sparing spared: AnyObject?, _ sizeMax: Int?, if isNeeded: (Table) -> Bool)
+    private func evict(sparing exempt: AnyObject?, _ sizeMax: Int?, if isNeeded: (Table) -> Bool)
         -> Bool
     {
         let evicted: Entry? = table.withLock { table in
             guard isNeeded(table) else { return nil }
             defer { table.chargeRetained(to: memory) }
             let least = table.entries.lazy
-                .filter { $0.value.slot !== spared && $0.value.size <= sizeMax ?? .max }
+                .filter { $0.value.slot !== exempt && $0.value.size <= sizeMax ?? .max }
                 .min { $0.value.worth < $1.value.worth }
             return least.flatMap { table.put(nil, for: $0.key) }
         }

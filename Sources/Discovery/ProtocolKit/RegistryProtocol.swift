@@ -124,7 +124,7 @@ package struct ProtocolContext: Sendable {
         region: [UInt8] = [], version: [UInt8] = [], addrs: [[UInt8]],
         metadata: [InstanceContent.Entry] = []
     ) throws(Rejection) -> InstanceContent {
-        // Later changes are `set`s, which need room below their limit.
+        // Later changes are updates, which need room below their limit.
         let sizeMax = node.metadataBytesMax / 5 * 4
         let content = HeldContent.make(
             region: region, version: version, addrs: addrs, metadata: metadata, wire.limits)

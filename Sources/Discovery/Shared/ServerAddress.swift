@@ -19,8 +19,8 @@ package struct ServerAddress: Sendable, Equatable, CustomStringConvertible {
         self.port = port
     }
 
-    /// Reads `host:port`. `:7171` means every address, as it does for Go nodes.
-    /// Nil when it is anything else.
+    /// Reads `host:port`. `:7171` means every address, as it does for bilibili nodes. Nil when it
+    /// is anything else.
     package init?(_ text: String) {
         guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")) else { return nil }
         let digits = text[text.utf8.index(after: colon)...]

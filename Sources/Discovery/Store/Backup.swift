@@ -50,7 +50,7 @@ package enum Backup {
         do { return try read(path).contents } catch { return nil }
     }
 
-    /// A node remembers the end of a drain or an order for a while, so that is known too.
+    /// A node remembers the end of a drain or a traffic rule for a while, so that is known too.
     private static func hasAction(_ earlier: Transaction?, unknownTo stored: Transaction) -> Bool {
         func length(_ row: Transaction.Row) -> TimeSpan? { row.record?.rule?.length }
         let known = Set(stored.rows.lazy.filter { length($0) != nil }.map(\.key))

@@ -46,10 +46,10 @@ struct AppsCommand: ClientCommand {
         if format.json { try format.show(.list(sorted.map { Self.json($0.key, $0.value) })) }
         if sorted.isEmpty { throw .negative("no app is registered") }
         if format.json { return }
-        let doubtful = try listedButNotServing(at: registry)
+        let notServing = try listedButNotServing(at: registry)
         var table = TextTable("APP", "ENV", "SERVING", "OTHER", "ZONES")
         for (place, app) in sorted {
-            let serving = max(0, app.up - doubtful[place, default: 0])
+            let serving = max(0, app.up - notServing[place, default: 0])
             table.add(
                 place[0], place[1], "\(serving)", "\(app.up + app.waiting - serving)",
                 app.zones.sorted().joined(separator: " "))

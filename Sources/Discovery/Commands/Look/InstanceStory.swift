@@ -70,7 +70,7 @@ struct InstanceStory {
         let drain = events.last { $0.kind == .drained }?.text
         let causes = instance.causes(drain: drain).joined(separator: "; ")
         let idle = instance.idleCause(isCalledFromNodeZones: !remoteZones.contains(instance.zone))
-        let verdict =
+        let summary =
             if !instance.isListed {
                 "\(state), and takes no traffic: \(causes)."
             } else if !causes.isEmpty {
@@ -78,7 +78,7 @@ struct InstanceStory {
             } else {
                 state + (idle.map { ", but \($0)." } ?? ".")
             }
-        return ([verdict] + remarks(on: instance).compactMap(\.self)).joined(separator: " ")
+        return ([summary] + remarks(on: instance).compactMap(\.self)).joined(separator: " ")
     }
 
     private func remarks(on instance: API.Presence) -> [String?] {

@@ -11,7 +11,7 @@ struct InstanceTable {
         standings = Dictionary(rows.map { ($0.instance.key.names, $0.standing) }) { $1 }
     }
 
-    /// Prints nothing, not even a head, if there are no instances.
+    /// Prints nothing, not even a header, if there are no instances.
     func show() throws(CommandFailure) {
         let causes = rows.map(Self.cause)
         let hasCauses = causes.contains { !$0.isEmpty }

@@ -46,7 +46,7 @@ struct SetCommand: ClientCommand {
         if let status { fields.append(("status", status.value)) }
         if !meta.isEmpty { fields.append(("metadata", Pair.json(meta))) }
         let response = try registry.ask(.set, fields)
-        // Nodes refuse a `set` as a whole if they do not know one of its instances.
+        // Nodes refuse an update as a whole if they do not know one of its instances.
         if response.code == -400, isAbsent { throw .negative(missing) }
         try format.confirm(try response.checked(missing), "updated \(key.title)")
         if meta.contains(where: { $0.key == "weight" }) {

@@ -1,7 +1,7 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryWire
 
-/// What all commands have that give or end a traffic order.
+/// The options of all commands that set or end a traffic rule.
 struct RuleOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The reason, shown with the traffic rule.", valueName: "text"))
     var reason: String?
@@ -28,7 +28,7 @@ struct RuleOptions: ParsableArguments {
         }
     }
 
-    /// Sends the order, and prints its effect. `nothing`: the message if there is none to end.
+    /// Sends the rule, and prints its effect. `nothing`: the message if there is no rule to end.
     func send(
         _ route: Route, _ fields: [(String, String?)], to registry: RegistryConnection,
         nothing: String = ""

@@ -3,7 +3,7 @@ package struct CallAddress: Hashable, Sendable {
     /// A name, or an IPv4 or IPv6 literal without brackets.
     package let host: String
     package let port: UInt16
-    /// nil: without TLS. Otherwise the host needs a certificate of one of these authorities.
+    /// nil: without TLS. Otherwise the host needs a certificate of one of these CAs.
     let authorities: TrustedAuthorities?
     /// Differs from `port` if the host is known by its plain port, but serves TLS at another one.
     let dialedPort: UInt16

@@ -41,9 +41,9 @@ internal import Glibc
         session = HTTP2Session(
             .server(streamsMax: Self.streamsMax), headBytesMax: connection.loop.limits.headBytesMax)
         session.delegate = self
-        // A stream may be silent for days, so the kernel has to find a client that is gone. gRPC
+        // A stream may be idle for days, so the kernel has to find a client that is gone. gRPC
         // pings every five minutes: a node that gave up sooner in a partition would leave it
-        // waiting on a dead connection after the healing.
+        // waiting on a dead connection when the partition has ended.
         for (option, value) in [(TCP_KEEPIDLE, 60), (TCP_KEEPINTVL, 15), (TCP_KEEPCNT, 18)] {
             setOption(connection.descriptor, SOL_TCP, option, Int32(value))
         }

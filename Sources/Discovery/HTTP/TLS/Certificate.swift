@@ -8,7 +8,7 @@ package final class Certificate: Sendable {
     /// Which certificates clients need.
     package enum ClientCheck: Sendable {
         case none
-        /// A client may show one that is signed by this authority (a PEM file).
+        /// A client may show one that is signed by this CA (a PEM file).
         case ask(authority: String)
         /// A client has to show one.
         case require(authority: String)
@@ -41,7 +41,7 @@ package final class TrustedAuthorities: Sendable {
     /// The validity of the certificate that is shown to servers; nil without one.
     package let ownValidity: Validity?
 
-    /// Reads a PEM file with the certificates of the authorities; nil is for those that the system
+    /// Reads a PEM file with the certificates of the CAs; nil is for the CAs that the system
     /// trusts. `own` is shown to servers that ask for a certificate.
     package init(file: String?, own: (chain: String, key: String)? = nil) throws(TLSProblem) {
         context = try TLSContext(.client)
@@ -126,7 +126,7 @@ extension TrustedAuthorities: Hashable {
         return validity
     }
 
-    /// Checks the other side against the authorities and CRLs in the file; nil: the system's.
+    /// Checks the other side against the CAs and CRLs in the file; nil: the system's.
     fileprivate func trust(_ file: String?, mode: Int32) throws(TLSProblem) {
         let status =
             unsafe file.map { unsafe SSL_CTX_load_verify_file(pointer, $0) }
@@ -136,7 +136,7 @@ extension TrustedAuthorities: Hashable {
     }
 }
 
-/// Why a certificate, or the file of an authority, cannot be used.
+/// Why a certificate, or the file of a CA, cannot be used.
 package struct TLSProblem: Error, Equatable, CustomStringConvertible {
     package let description: String
 }

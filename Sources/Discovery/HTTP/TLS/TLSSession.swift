@@ -135,8 +135,8 @@ internal import Glibc
         }
     }
 
-    /// Whether the listener has got new settings that might refuse this client: its authority may
-    /// be gone, or a certificate is required now. Then the connection ends with its next reply.
+    /// Whether the listener has got new settings that might refuse this client: its CA may be gone,
+    /// or a certificate is required now. Then the connection ends with its next reply.
     func needsNewCheck(by present: Certificate?) -> Bool {
         guard let present, unsafe SSL_get_SSL_CTX(session) != present.context.pointer else {
             return false

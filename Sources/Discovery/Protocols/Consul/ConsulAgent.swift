@@ -101,8 +101,8 @@ struct ConsulAgent {
         return .logging("a likely mistake in the service \(Message.quote(id)): \(warning)", decoded)
     }
 
-    /// The node may not have heard of the caller's last register, so the ID gets a tombstone too,
-    /// unless that would also hit services which stay.
+    /// The node may not have heard of the caller's last registration, so the ID gets a tombstone
+    /// too, unless that would also hit services which stay.
     func deregister(service id: String) throws(Rejection) -> Decoded {
         let asked = try idQuery(.service(id), .other)
         return .lookup(.id(asked)) { found, batch throws(Rejection) in

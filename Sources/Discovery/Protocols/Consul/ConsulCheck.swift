@@ -119,7 +119,7 @@ extension ConsulCheck {
 
     private var probe: Check? {
         if isTTL { return nil }
-        // A `set` can declare a target that refers to the instance's address. Any will do here.
+        // An update can declare a target that refers to the instance's address. Any will do here.
         return Declarations(
             metadata: [
                 .init(key: Array(Declarations.checkKey.utf8), value: Array(declaration.utf8))

@@ -103,7 +103,8 @@ struct ConsulChecks {
         return reports.isEmpty ? .init(Self.reportsKey, "") : .init(Self.reportsKey, json: reports)
     }
 
-    /// The register of a service with these checks. They replace those in the metadata of `parts`.
+    /// The registration of a service with these checks. They replace those in the metadata of
+    /// `parts`.
     func registration(
         of key: InstanceKey, as id: ConsulID, _ parts: ConsulParts, _ context: ProtocolContext
     ) throws(Rejection) -> Registration {

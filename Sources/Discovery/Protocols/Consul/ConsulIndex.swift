@@ -107,8 +107,8 @@ struct ConsulWait: BlockingQuery {
     /// empty, or be behind the one that the client comes from.
     private mutating func first(_ head: ResponseHead) -> BlockingStep {
         guard let version = head.version else {
-            let isDoubt = head.code == .outcome(-503) && !known.isBlank
-            return isDoubt ? wait(isOlder: false, than: 0) : .respond()
+            let isUnavailable = head.code == .outcome(-503) && !known.isBlank
+            return isUnavailable ? wait(isOlder: false, than: 0) : .respond()
         }
         let own = ConsulIndex(version.index)
         if known < own {

@@ -63,7 +63,7 @@ struct ConsulMachine {
     /// The tombstone holds for a record that this node has not heard of yet. An empty ID is that of
     /// the description.
     func remove(_ checkID: String) throws(Rejection) -> Write {
-        // The gateway judges a cancel by its instance, and a tombstone alone has none.
+        // The gateway judges a deregistration by its instance, and a tombstone alone has none.
         guard isWritable else { throw Rejection("Permission denied", refusal: .forbidden) }
         let key = try key(checkID)
         return instances.contains { $0.key == key } ? .cancel(key) : .cancel(nil, tombstones: [key])

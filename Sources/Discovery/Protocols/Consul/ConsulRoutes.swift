@@ -156,8 +156,8 @@ struct ConsulRoutes {
 /// Consul answers a write with 200.
 private struct ConsulWriteEncoder: ResponseEncoder {
     let success: String
-    /// A register that Consul would take too is refused with 500: Spring logs no 4xx, and would run
-    /// unregistered without a word. Malformed ones have had their 400 before.
+    /// A registration that Consul would take too is refused with 500: Spring logs no 4xx, and would
+    /// run unregistered without a word. Malformed ones have had their 400 before.
     let isRegister: Bool
 
     private static let done = ResponseHead(status: 200, contentType: ResponseHead.empty)

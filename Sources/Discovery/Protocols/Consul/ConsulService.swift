@@ -48,7 +48,7 @@ struct ConsulRecord: Codable {
     }
 }
 
-/// A service in the body of a register.
+/// A service in the body of a registration.
 struct ConsulService {
     private let name: String
     let namespace: String?

@@ -126,8 +126,8 @@ extension ListedCheck {
         (type, interval, timeout) = (check.type, check.interval, check.timeout)
         // `?passing` leaves warnings out, but the node warns so as to take nobody out. To Consul
         // only status 429 is a warning.
-        let isDoubt = found?.state == .warning && found?.reason.isOverload != true
-        state = isDoubt ? .passing : found?.state ?? .passing
+        let countsAsPassing = found?.state == .warning && found?.reason.isOverload != true
+        state = countsAsPassing ? .passing : found?.state ?? .passing
         output = String(decoding: found?.markText ?? [], as: UTF8.self)
         guard let report = check.report else { return }
         let reported = ConsulCheck.state(named: report.status) ?? .critical

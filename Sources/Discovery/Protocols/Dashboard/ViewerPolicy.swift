@@ -61,7 +61,7 @@ struct ViewerPolicy {
         inspection.drains.filter { inspection.facts.isReadable($0.key.app) }
     }
 
-    /// An evacuation may concern only denied apps. An app's history has the app's evacuations.
+    /// An evacuation may concern only denied apps. An app's events include the app's evacuations.
     func shows(_ event: Event, inHistoryOf app: AppKey?) -> Bool {
         event.app != nil || app != nil || inspection.showsAllApps
     }

@@ -2,7 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryWire
 internal import Glibc
 
-/// Turns the body of a register into UTF-8. As RFC 7303 orders them, a byte order mark counts
+/// Turns the body of a registration into UTF-8. As RFC 7303 orders them, a byte order mark counts
 /// first, then the charset of `Content-Type`, then the XML declaration.
 enum BodyText {
     /// Only these go to iconv, which loads a library for each charset.
@@ -43,7 +43,7 @@ enum BodyText {
     }
 
     /// As `utf8`, but takes what release 1.1 does, and says what is wrong with it: XML whose
-    /// `Content-Type` does not fit, and JSON with stray bytes.
+    /// `Content-Type` does not fit, and JSON with invalid bytes.
     static func lenientUTF8(_ body: [UInt8], contentType: String) throws(Rejection)
         -> (text: [UInt8], mistake: String?)
     {

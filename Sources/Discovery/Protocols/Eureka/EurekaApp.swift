@@ -122,7 +122,7 @@ struct EurekaApp {
         format.frame("application", ["name": name], list: "instance")
     }
 
-    /// As in Eureka, what a register has left is ADDED, however often it has come.
+    /// As in Eureka, a registered instance is ADDED, however often it has registered.
     func bytes(of item: Item, in format: EurekaFormat) -> [UInt8] {
         switch item {
         case .present(let instance, let action):

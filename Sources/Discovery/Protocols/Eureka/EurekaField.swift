@@ -1,7 +1,7 @@
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// A value in the body of a register, with its place for error messages.
+/// A value in the body of a registration, with its place for error messages.
 ///
 /// Clients send numbers and booleans as text too. In XML, an empty element is an empty text.
 /// An optional value of the wrong type counts as missing and is noted: release 1.1 takes it.

@@ -16,7 +16,7 @@ struct EurekaInstance {
     private var metadata: [(key: String, value: String)] = []
     private var status = EurekaStatus.down
     private var override: EurekaStatus?
-    /// Whether the status is not simply that of the client's last register.
+    /// Whether the status is not simply that of the client's last registration.
     private(set) var isModified = false
     private var evictionMark: Int64 = 0
     /// Milliseconds since 1970.

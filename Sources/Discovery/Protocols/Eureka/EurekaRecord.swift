@@ -11,7 +11,7 @@ enum EurekaStatus: String, Codable, CaseIterable {
     /// Completes "it must be".
     static let choice = "one of " + allCases.map(\.rawValue).joined(separator: ", ")
 
-    /// At a register, an override does not put an instance into service that cannot serve.
+    /// At a registration, an override does not put an instance into service that cannot serve.
     func overridden(by override: EurekaStatus?) -> EurekaStatus {
         self == .up || self == .outOfService ? override ?? self : self
     }

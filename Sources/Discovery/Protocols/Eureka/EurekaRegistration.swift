@@ -3,7 +3,7 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// The body of a register, in JSON or XML.
+/// The body of a registration, in JSON or XML.
 struct EurekaRegistration {
     let id: [UInt8]
     let status: EurekaStatus
@@ -120,7 +120,7 @@ struct EurekaRegistration {
 
     var zone: String? { metadata["zone"] }
 
-    /// `override`: one that the register brings.
+    /// `override`: one that the registration brings.
     func content(
         override: EurekaStatus?, replacing old: Instance? = nil, caller: IPAddress?,
         _ context: ProtocolContext
@@ -180,7 +180,7 @@ struct EurekaRegistration {
             .map { InstanceFacts.url(scheme: $0, host: host, port: $1.number) }
     }
 
-    /// A check without a host means `ipAddr`, unless the register comes from `host`: the node
+    /// A check without a host means `ipAddr`, unless the registration comes from `host`: the node
     /// would refuse it at an address that it may not call.
     private func metadata(at host: String, caller: IPAddress?) -> [String: String] {
         let isMoved =

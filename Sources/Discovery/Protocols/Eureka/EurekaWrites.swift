@@ -25,7 +25,7 @@ struct EurekaWrites {
         let decoded = Decoded.lookup(.host(app, hostname: sent.id, zone: sent.zone)) {
             found, batch throws(Rejection) in
             let old = found.instance
-            // A register that was overtaken by a later one.
+            // A registration that was overtaken by a later one.
             if let old, let held = EurekaRecord.dirtyTime(of: old), sent.dirtyTime ?? .max < held {
                 return .renew(old, in: &batch)
             }
@@ -71,7 +71,7 @@ struct EurekaWrites {
     }
 
     /// As in Eureka, the status that an instance has by itself is not pinned. OUT_OF_SERVICE is:
-    /// there, no register undoes it.
+    /// there, no registration undoes it.
     func setOverride(_ path: Parameters, _ query: Parameters, caller: IPAddress? = nil)
         throws(Rejection) -> Decoded
     {
@@ -84,10 +84,10 @@ struct EurekaWrites {
                 && [EurekaStatus.own(of: instance), EurekaStatus(of: instance)] == [
                     override, override,
                 ]
-            // The end of an override is still an order, which outdoes one that a missed peer has.
-            // Only an instance knows its own `lastDirtyTimestamp`. Micronaut sends none, and
-            // reports only its health. OUT_OF_SERVICE from its address is an operator on that
-            // machine.
+            // The end of an override is an operator action too, and wins over an override at an
+            // unreachable peer. Only an instance knows its own `lastDirtyTimestamp`. Micronaut
+            // sends none, and reports only its health. OUT_OF_SERVICE from its address is an
+            // operator on that machine.
             let isOwn =
                 query.text("lastDirtyTimestamp") != nil
                 || (override != .outOfService && instance.runs(at: caller))
@@ -96,8 +96,8 @@ struct EurekaWrites {
     }
 
     /// The instance goes back to the status that its client has given it. `value` takes the place
-    /// of that until the next register, which other protocols may never send. Scripts for release
-    /// 1.1 repeat the override as `value`, and mean none.
+    /// of that until the next registration, which other protocols may never send. Scripts for
+    /// release 1.1 repeat the override as `value`, and mean none.
     func removeOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
         let value = try Self.status(in: query)
         return try find(path) { instance, _ in
@@ -138,7 +138,7 @@ struct EurekaWrites {
         }
     }
 
-    /// UP also sets the client's own status, until its next register.
+    /// UP also sets the client's own status, until its next registration.
     private static func overriding(
         _ instance: Instance, with override: EurekaStatus?, isOwn: Bool = false
     ) -> Decoded {
@@ -191,8 +191,9 @@ extension Instance {
     }
 }
 
-/// Clients take exactly one status for a success: 204 for a register, otherwise 200. A body behind
-/// a heartbeat would be read as an instance, and Spring's WebClient fails on the type `text/plain`.
+/// Clients take exactly one status for a success: 204 for a registration, otherwise 200. A body
+/// behind a heartbeat would be read as an instance, and Spring's WebClient fails on the type
+/// `text/plain`.
 struct EurekaWriteEncoder: ResponseEncoder {
     let success: Int
 

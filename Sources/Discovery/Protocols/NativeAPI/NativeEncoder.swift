@@ -2,8 +2,8 @@ internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// Writes responses as Go nodes do. The bytes of an app are a fragment, so all responses about it
-/// share them.
+/// Writes responses as bilibili nodes do. The bytes of an app are a fragment, so all responses
+/// about it share them.
 struct NativeEncoder: ResponseEncoder {
     let format: ResponseFormat
     /// Go clients replace the addresses of their nodes by those that `infra.discovery` has. A token
@@ -97,8 +97,8 @@ private enum AppFragment: FragmentEncoder {
     }
 }
 
-/// For `nodes` and `exchange`. Their heads name the node, by which others see that it is no Go
-/// node.
+/// For `nodes` and `exchange`. Their headers name the node, so that peers see that it is no
+/// bilibili node.
 struct PeerEncoder: ResponseEncoder {
     private let id: NodeID
     private let nodes: ResponseHead

@@ -1,7 +1,7 @@
 internal import DiscoveryProtocolKit
 
-/// The heads of Go nodes: HTTP 200 whatever the outcome, because kratos v2 takes any other status
-/// for a success.
+/// The status and headers of bilibili nodes: HTTP 200 whatever the outcome, because kratos v2 takes
+/// any other status for a success.
 enum NativeHeads {
     static let trace: HTTPHeader = ("Kratos-Trace-Id", "")
 
@@ -21,7 +21,7 @@ enum NativeHeads {
         uniqueKeysWithValues: [-400, -403, -404, -409, -500, -503].map { ($0, make($0)) })
 
     private static func make(_ code: Int) -> ResponseHead {
-        // Go nodes send no `Kratos-Status-Code` if they cannot read the parameters.
+        // bilibili nodes send no `Kratos-Status-Code` if they cannot read the parameters.
         ResponseHead(
             status: 200, contentType: ResponseHead.json,
             headers: code == -400 ? [trace] : [status(code), trace], code: .outcome(code))

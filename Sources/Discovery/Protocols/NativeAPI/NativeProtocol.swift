@@ -4,11 +4,11 @@ internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 package import DiscoveryWire
 
-/// The API of bilibili/discovery, with this project's additions and the exchange between nodes.
-/// Its bytes are read and written in `Wire`, because peers, commands and the library use them too.
+/// The API of bilibili/discovery, with this project's additions and the replication protocol. Its
+/// bytes are read and written in `Wire`, because peers, commands and the library use them too.
 package struct NativeProtocol: RegistryProtocol {
-    /// How `fetch` and `fetchs` write `instances`. Go nodes write a map of zones, but stock brpc
-    /// reads only an array. A client of one kind breaks on the form of the other.
+    /// How `fetch` and `fetchs` write `instances`. bilibili nodes write a map of zones, but stock
+    /// brpc reads only an array. A client of one kind breaks on the form of the other.
     private enum ShapeSetting: String, CaseIterable { case map, array }
 
     /// Events and lists of consumers have had this name since release 1.3.

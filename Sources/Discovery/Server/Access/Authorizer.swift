@@ -103,7 +103,7 @@ struct Authorizer {
     }
 
     /// Looks among the caller's own apps, so that nobody can take over another team's ID, or find a
-    /// hidden app. Throws for an anonymous write to an ID that only other apps have: a caller that
+    /// denied app. Throws for an anonymous write to an ID that only other apps have: a caller that
     /// has left out its token would otherwise take its instance for gone.
     func lookUp(_ lookup: Lookup, for caller: Caller?, _ policy: Policy, in queue: NodeQueue)
         throws(Rejection) -> LookupResult
@@ -192,7 +192,7 @@ struct Authorizer {
     }
 
     /// The right to write an app includes the right to drain its instances and to schedule it. No
-    /// right covers nodes, or an order about many apps.
+    /// right covers nodes, or a traffic rule for many apps.
     private func authorizeDrain(_ kind: Operation.Kind, of named: AppKey?, _ caller: Caller)
         throws(Rejection)
     {

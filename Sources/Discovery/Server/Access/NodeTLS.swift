@@ -43,8 +43,8 @@ struct NodeTLS: Sendable {
             calls = nil
             return
         }
-        // Only shown where it is needed: a node whose `client_ca` does not know the authority of
-        // this certificate would end the connection.
+        // Only shown where it is needed: a node whose `client_ca` does not know the CA of this
+        // certificate would end the connection.
         let authorities = try TrustedAuthorities(
             file: settings.authorities.isEmpty ? nil : settings.authorities,
             own: settings.clients == .require ? (settings.certificate, settings.key) : nil)

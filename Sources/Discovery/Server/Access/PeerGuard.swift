@@ -7,8 +7,8 @@ internal import DiscoveryWire
 /// set versions and go on to all other nodes, and those to `infra.discovery` decide which addresses
 /// clients and nodes call.
 ///
-/// Every caller may, until a token or addresses are configured. Go nodes cannot send a token, so
-/// they are admitted by their addresses.
+/// Every caller may, until a token or addresses are configured. bilibili nodes cannot send a token,
+/// so they are admitted by their addresses.
 struct PeerGuard: Sendable {
     /// The header that carries the token.
     static let header: StaticString = "Discovery-Token"

@@ -8,13 +8,13 @@ struct AuditLine {
     let topic: AuditLog.Topic
     let source: SourceAddress
 
-    /// A `set` with more hosts takes several lines, so the limit of lines also limits the bytes.
+    /// An update with more hosts takes several lines, so the limit of lines also limits the bytes.
     private static let hostsPerLine = 20
 
     /// The lines for an operation whose policy asks for them.
     static func lines(of operation: Operation, by caller: Caller) -> [AuditLine] {
         switch operation {
-        // Anybody can claim to pass on the `set` of another node, so only a known node is left out.
+        // Anybody can claim to pass on another node's update, so only a known node is left out.
         case .set(let setting):
             setting.sender.isClient || !caller.isNode ? lines(setting, caller) : []
         case .drain(let drain): [line(drain, caller)]

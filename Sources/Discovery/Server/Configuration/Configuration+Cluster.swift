@@ -5,7 +5,7 @@ internal import DiscoveryShared
 
 /// How this node calls the others, and what it tells them.
 extension Configuration {
-    /// The table `[httpClient]`, as in the file of a Go node.
+    /// The table `[httpClient]`, as in the file of a bilibili node.
     mutating func readCalls(_ reader: inout SettingReader) {
         // Nodes are close to each other, so a slow one counts as dead.
         http.dialMilliseconds = reader.duration(
@@ -58,7 +58,7 @@ extension Configuration {
 struct NodeAdmission: Sendable, Equatable {
     /// The secret that nodes send each other to be admitted. Never shown or logged. Empty: none.
     var token = ""
-    /// The addresses of nodes that cannot send a token: Go nodes.
+    /// The addresses of nodes that cannot send a token: bilibili nodes.
     var allow: [AddressRange] = []
     /// Whether a caller on the node's own machine is an operator without a token.
     var trustsLoopback = true

@@ -10,8 +10,8 @@ extension Configuration {
     /// Files that a loop needs for itself: listeners, wake-ups, and evhttp.
     static let filesReservedPerLoop = 12
     /// Files kept for each configured node. Without them a node full of clients could not call the
-    /// others, and would take all of them for unreachable. A Go node takes one write per request,
-    /// and is asked a question at the same time.
+    /// others, and would take all of them for unreachable. A bilibili node takes one write per
+    /// request, and is asked a question at the same time.
     static let filesReservedPerNode = BilibiliSettings().writesMax + 2
     /// The least number of connections, so that a process that may open hardly any files still
     /// starts.

@@ -10,14 +10,14 @@ extension Configuration {
     /// Clients renew every 30 s. A lease that forgives no lost renewal deserves a warning.
     private static let leaseAdvised = TimeSpan.minute
 
-    /// The table `[registry]`. `protectsStart`: the key `enableprotect`, as in the file of a Go
-    /// node.
+    /// The table `[registry]`. `protectsStart`: the key `enableprotect`, as in the file of a
+    /// bilibili node.
     mutating func readRegistry(_ reader: inout SettingReader, protectsStart: Bool) {
         reader.seconds("registry.lease_seconds", &node.lease, in: 1...3600)
         // Two of the three renewals in a lease were missed.
         node.overdueAfter = node.lease / 3 * 2
         bilibiliNodes.renewalAgeMax = node.lease / 3
-        // Two renewals, so that every client has been heard of.
+        // Two renewals, so that the node has got a heartbeat from every client.
         var protection = TimeSpan.minute
         reader.seconds("registry.startup_protection_seconds", &protection, in: 0...3600)
         node.startupProtection = protectsStart ? protection : .zero
@@ -36,7 +36,7 @@ extension Configuration {
                     + "\(node.lease / TimeSpan.second)")
         }
         reader.seconds("registry.tombstone_seconds", &node.tombstoneLifetime, in: 60...604_800)
-        // Not 0, because a cancel without its tombstone cannot be told to other nodes.
+        // Not 0, because a deregistration without its tombstone cannot be told to other nodes.
         let tombstones = 1_000...10_000_000
         reader.clamp("registry.tombstones_max", from: Aliases.tombstonesRange, to: tombstones)
         reader.integer("registry.tombstones_max", &node.tombstonesMax, in: tombstones)

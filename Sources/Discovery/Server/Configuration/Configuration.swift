@@ -74,7 +74,7 @@ struct Configuration: Sendable, Equatable {
     }
 }
 
-/// Name and place of the node: the `[env]` table, as in the file of a Go node.
+/// Name and place of the node: the `[env]` table, as in the file of a bilibili node.
 struct NodeIdentity: Sendable, Equatable {
     /// The region of the data centre, such as `sh`. Only passed on to others. May be empty.
     var region = ""

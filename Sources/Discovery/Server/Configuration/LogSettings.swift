@@ -14,7 +14,7 @@ struct LogSettings: Sendable, Equatable {
     init(reading reader: inout SettingReader) {
         level = reader.choice("log.level", default: level)
         format = reader.choice("log.format", default: format)
-        // Settings for the log files of Go nodes. This node logs to stderr and nowhere else.
+        // Settings for the log files of bilibili nodes. This node logs to stderr and nowhere else.
         let theirs = [
             "family", "host", "stdout", "dir", "fileBufferSize", "maxLogFile", "rotateSize", "v",
             "module", "filter", "agent", "noagent",

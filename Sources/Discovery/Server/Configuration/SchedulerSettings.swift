@@ -6,8 +6,8 @@ struct SchedulerSettings: Sendable, Equatable {
     /// The folder of the scheduler files. A relative path begins where the node was started. Empty:
     /// none.
     var folder = ""
-    /// Go nodes write an object, but the Go SDK reads an array: each kind of client throws away the
-    /// answers made for the other.
+    /// bilibili nodes write an object, but the Go SDK reads an array: each kind of client throws
+    /// away the answers made for the other.
     var shape = SchedulerShape.auto
 
     /// Whether `folder` is that of the configuration file, and no setting has named it.

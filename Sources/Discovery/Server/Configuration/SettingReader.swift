@@ -28,7 +28,7 @@ struct EffectiveSetting: Sendable, Equatable, CustomStringConvertible {
 /// Returns settings by key. Collects the known keys, the problems and the values in effect.
 ///
 /// A question never fails: a bad value is noted as a problem and answered with the default, so
-/// that one run finds every mistake. Keys are compared without regard to letter case, as Go
+/// that one run finds every mistake. Keys are compared without regard to letter case, as bilibili
 /// nodes do.
 struct SettingReader {
     /// The origin of settings that are not set anywhere.
@@ -200,7 +200,7 @@ extension SettingReader {
     }
 }
 
-// MARK: Findings
+// MARK: Results
 
 extension SettingReader {
     /// Notes the value in effect. A later note about the same key replaces it.

@@ -14,12 +14,12 @@ struct TLSSettings: Sendable, Equatable {
     /// PEM files. Relative paths begin where the node was started.
     var certificate = ""
     var key = ""
-    /// The authorities that sign the certificates of clients. Empty: clients need none.
+    /// The CAs that sign the certificates of clients. Empty: clients need none.
     var clientAuthorities = ""
     var clients = Clients.ask
     /// Whether this node calls the others over TLS, each at the port of `listen`.
     var coversPeers = false
-    /// The authorities that sign the certificates of the other nodes. Empty: those that the system
+    /// The CAs that sign the certificates of the other nodes. Empty: the CAs that the system
     /// trusts.
     var authorities = ""
     /// Whether `httpServer.addr` stays closed. Its address is still the name of the node.

@@ -110,7 +110,7 @@ final class MessageGateway {
             let found = try authorizer.lookUp(
                 .app(apps), for: caller, Self.policy, in: context.queue)
             let now = Instant(Int64(clamping: loop.monotonicNanoseconds))
-            // The port is open during the bootstrap, when an app may be there in part.
+            // The port is open during the sync at the start, when an app may be there in part.
             guard found.isComplete else { return .refused }
             guard let app = found.app else {
                 // An app that has lost its last instance still has consumers.

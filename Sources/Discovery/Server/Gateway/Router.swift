@@ -83,7 +83,8 @@ final class Router {
     }
 
     /// A route without parameters wins over those with them, and of these the first. If no route
-    /// has the path, those without parameters are tried again with the path as Go nodes clean it.
+    /// has the path, those without parameters are tried again with the path as bilibili nodes clean
+    /// it.
     func find(_ method: Method, _ path: Span<UInt8>) -> Match {
         for entry in buckets[Self.bucket(path)]
         where entry.path.holdsSame(as: path) && entry.route.methods.contains(method) {

@@ -43,7 +43,7 @@ struct CheckHop {
             body: body ?? (["POST", "PUT", "PATCH"].contains(check.method) ? [] : nil))
     }
 
-    /// Names the target in evidence. The path of a redirect may hold a token.
+    /// Names the target in the text of a failure. The path of a redirect may hold a token.
     var origin: String { String("\(check.kind.rawValue)://\(check.hostHeader)".prefix(60)) }
 
     /// The result of this request if the node may not or cannot ever send it. Behind a redirect the

@@ -124,9 +124,9 @@ struct NodeLog: Sendable {
                 metadata: [
                     "instances": "\(instances)", "away_seconds": "\(away / TimeSpan.second)",
                 ])
-        case .restoredUnconfirmed(let doubt):
+        case .restoredUnconfirmed(let fault):
             logger.warning(
-                "no peer responds, so this node has loaded a store that may be \(doubt.rawValue)")
+                "no peer responds, so this node has loaded a store that may be \(fault.rawValue)")
         case .startingOver(let refusal):
             logger.warning(
                 "this node starts over, because the store of its records is \(refusal.rawValue)"

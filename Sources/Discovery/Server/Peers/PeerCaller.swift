@@ -24,7 +24,7 @@ final class PeerCaller {
     private var seeds: Seeds
     private let advertise: ServerAddress
     /// The `fetch/all` requests under way, and those that wait until one of them ends. One answer
-    /// may take an eighth of the memory, and every Go node that is announced is asked.
+    /// may take an eighth of the memory, and every bilibili node that is announced is asked.
     private var fetching: Set<UInt64> = []
     private var waitingFetches: [PeerRequest] = []
     private static let fetchesMax = 4
@@ -140,9 +140,9 @@ final class PeerCaller {
         var headers = headers
         if let type = message.contentType { headers.append((name: "Content-Type", value: type)) }
         if question == .write {
-            // A Go node answers a write only after its own peers have answered. It waits 40 s for
-            // one that hangs, although it has stored the write long before. This header shortens
-            // the wait.
+            // A bilibili node answers a write only after its own peers have answered. It waits 40 s
+            // for one that hangs, although it has stored the write long before. This header
+            // shortens the wait.
             let half = request.timeout / TimeSpan.millisecond / 2
             headers.append((name: "x1-bmspy-timeout", value: "\(half)"))
         }

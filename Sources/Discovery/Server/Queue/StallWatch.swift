@@ -4,8 +4,8 @@ internal import Synchronization
 /// Notices that the whole process was stopped for a while, by SIGSTOP or together with its machine.
 ///
 /// After such a stop the sockets are full of requests of unknown age. Requests whose client has
-/// hung up since must not be carried out: a register among them would bring back a provider that is
-/// long dead. All loops share one `StallWatch`, and each asks it once per turn.
+/// hung up since must not be carried out: a registration among them would bring back a provider
+/// that is long dead. All loops share one `StallWatch`, and each asks it once per turn.
 final class StallWatch: Sendable {
     /// When the node wants to be run next, monotonic. `Int64.max`: nothing is due.
     private let due = Atomic<Int64>(.max)

@@ -87,8 +87,9 @@ extension OutputSpan<UInt8> {
         }
     }
 
-    /// Writes a string without its quotes, escaped as Go nodes do, with at most `JSONBound.escaped`
-    /// bytes for each byte. `bytes` must be UTF-8, as everything is that this module has read.
+    /// Writes a string without its quotes, escaped as bilibili nodes do, with at most
+    /// `JSONBound.escaped` bytes for each byte. `bytes` must be UTF-8, as everything is that this
+    /// module has read.
     package mutating func writeEscaped(_ bytes: Span<UInt8>) {
         var copied = 0
         var index = 0

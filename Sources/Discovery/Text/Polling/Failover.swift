@@ -7,8 +7,8 @@ package struct Failover<Node: Equatable & Sendable>: Sendable {
     package init(_ order: [Node]) { self.order = order }
 
     /// Whether every node would respond with this code: the request has worked, or is wrong. Any
-    /// other code concerns only the node that gives it, including those of a Go node's time-out
-    /// and rate limit.
+    /// other code concerns only the node that gives it, including those of a bilibili node's
+    /// time-out and rate limit.
     package static func isFinal(code: Int) -> Bool { [0, -304, -400, -403, -404].contains(code) }
 
     /// Puts a node that failed behind all others, if it is the one in use. When several requests

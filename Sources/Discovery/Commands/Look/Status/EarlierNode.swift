@@ -60,7 +60,7 @@ struct EarlierNode {
         let (env, app) = (("env", "any"), ("appid", "no.such.app"))
         let fetched = try node.ask(.fetch, [env, app, ("status", "1")], seconds: 3)
         guard fetched.code == -403 else { return fetched.code == -404 ? nil : fetched }
-        // The ACL has responded before startup protection could. Beside an open app, a hidden one
+        // The ACL has responded before startup protection could. Beside an open app, a denied app
         // passes the ACL in a poll, and meets the protection.
         let apps = [("appid", "infra.discovery"), app].flatMap { [$0, ("latest_timestamp", "0")] }
         let polled = try node.ask(.polls, seconds: 3, hold: 1_000) { _ in

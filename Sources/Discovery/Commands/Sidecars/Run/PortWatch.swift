@@ -7,7 +7,7 @@ struct PortWatch {
     /// The IP address that has accepted. Resolving a name again could hold up the renewals.
     var place: ServerAddress?
     private var refusals = 0
-    /// Probes before the first register.
+    /// Probes before the first registration.
     private var earlyCount = 0
     private var hasSeenStranger = false
 

@@ -9,7 +9,7 @@ struct ProgramRegistration {
         let id = String(UInt64.random(in: .min ... .max), radix: 16)
         let addresses: [String]
 
-        /// A `set` at a Go node replaces all metadata, so the addresses decide without an id.
+        /// A bilibili node's update replaces all metadata, so without an id the addresses decide.
         func owns(_ instance: API.Instance) -> Bool {
             let found = instance.metadata[Self.key] ?? ""
             let others = instance.addrs.joined(separator: ",")

@@ -66,7 +66,7 @@ struct AppFollower {
         return news
     }
 
-    /// Polls say nothing of an app that is hidden, or that a restarted node has never known. So
+    /// Polls say nothing of an app that is denied, or that a restarted node has never known. So
     /// every half minute this asks for each app, with a status that few instances have.
     mutating func confirm(at registry: RegistryConnection) {
         guard !isLost, Clocks.monotonic >= nextConfirmation else { return }
@@ -84,7 +84,7 @@ struct AppFollower {
         }
     }
 
-    /// Proxies take request lines of 8 KiB, and nodes heads of 16. Escaping triples a name at most.
+    /// Proxies take request lines of 8 KiB, and nodes headers of 16. Escaping at most triples a name.
     private var hasRoomForCursors: Bool {
         apps.reduce(0) { $0 + 90 + 3 * $1.name.utf8.count } < 7_000
     }

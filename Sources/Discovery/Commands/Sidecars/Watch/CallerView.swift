@@ -2,7 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// Calculates which instances a caller uses from what any node says of an app. Nodes of this
-/// project answer the same to `balance`, which Go nodes do not know.
+/// project answer the same to `balance`, which bilibili nodes do not know.
 enum CallerView {
     /// The instances with their final weights for a caller in `zone`. Without a zone all instances,
     /// with their own weights.

@@ -60,7 +60,7 @@ final class BlockingHTTPClient: Sendable {
 }
 
 extension CallAddress {
-    /// The authorities are used only if the endpoint asks for TLS.
+    /// The CAs are used only if the endpoint asks for TLS.
     init(_ endpoint: ServerAddress, _ authorities: TrustedAuthorities?, aliases: [String] = []) {
         self.init(
             host: endpoint.host, port: endpoint.port,

@@ -122,7 +122,7 @@ struct FieldTable {
         return nil
     }
 
-    /// Go nodes ignore upper and lower case in the names of JSON members.
+    /// bilibili nodes ignore upper and lower case in the names of JSON members.
     func find(anyCase text: String) -> FieldName? {
         var name = ShortName()
         for byte in text.utf8 { name.append(byte.lowercased) }

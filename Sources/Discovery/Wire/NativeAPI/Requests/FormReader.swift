@@ -4,7 +4,7 @@ import DiscoveryCore
 ///
 /// The reader is tolerant, because brpc sends its bodies unescaped. `+` and `%20` are spaces, a bad
 /// escape stays as it is, `;` does not separate pairs, and an error in one pair does not affect the
-/// others. (Go nodes drop a pair with a bad escape or a `;`.)
+/// others. (bilibili nodes drop a pair with a bad escape or a `;`.)
 struct FormReader {
     private let table = FieldTable()
 

@@ -5,7 +5,7 @@ enum MetadataReader {
     enum Outcome: Equatable {
         /// No text at all.
         case nothing
-        /// `null`, which Go nodes send if there is no metadata.
+        /// `null`, which bilibili nodes send if there is no metadata.
         case null
         case entries([InstanceContent.Entry])
     }

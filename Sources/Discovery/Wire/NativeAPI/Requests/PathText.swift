@@ -1,7 +1,7 @@
 /// Reads the path of a request, which has no query.
 package enum PathText {
-    /// The path decoded, and without `//`, `/./` and `/../`, as Go nodes read it. A slash at the
-    /// end stays.
+    /// The path decoded, and without `//`, `/./` and `/../`, as bilibili nodes read it. A slash at
+    /// the end stays.
     package static func cleaned(_ path: Span<UInt8>) -> [UInt8] {
         let decoded = Percent.decoded(path)
         var cleaned: [UInt8] = []

@@ -36,8 +36,8 @@ extension RequestReader {
         return Query(.apps(first..<batch.askedApps.count, filter))
     }
 
-    /// The statuses that are asked for, as bits: 1 up, 2 waiting. Other bits are ignored, as on Go
-    /// nodes.
+    /// The statuses that are asked for, as bits: 1 up, 2 waiting. Other bits are ignored, as on
+    /// bilibili nodes.
     private func statusMask() throws(Rejection) -> UInt8 {
         let range = fields.first(.status)
         if range.isEmpty { throw Rejection(FieldName.status.missing) }

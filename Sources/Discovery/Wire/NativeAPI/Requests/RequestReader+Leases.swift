@@ -7,7 +7,8 @@ extension RequestReader {
         return Renewal(key: try instanceKey(&batch), sender: fields.sender, version: version)
     }
 
-    /// A Go node sends a cancel without a version; nodes of this project send `dirty_timestamp`.
+    /// A bilibili node sends a deregistration without a version; nodes of this project send
+    /// `dirty_timestamp`.
     func cancellation(_ batch: inout Batch) throws(Rejection) -> Cancellation {
         let version = try fields.version(.dirty)
         return Cancellation(key: try instanceKey(&batch), sender: fields.sender, version: version)

@@ -1,7 +1,7 @@
 import DiscoveryCore
 
 /// Reads poll and polls. env and appid are required. A zone narrows the answer. hostname is not
-/// needed. (Go nodes require it, and confuse two polls with the same one.)
+/// needed. (bilibili nodes require it, and confuse two polls with the same one.)
 extension RequestReader {
     func poll(_ header: Span<UInt8>?, _ batch: inout Batch) throws(Rejection) -> Query {
         let env = try fields.required(.env, limits)
@@ -60,7 +60,7 @@ extension RequestReader {
         }
     }
 
-    /// Reads one timestamp per application. Empty values do not count, as on Go nodes.
+    /// Reads one timestamp per application. Empty values do not count, as on bilibili nodes.
     private mutating func readTimestamps(
         _ appCount: Int, _ first: Int, _ batch: inout Batch
     ) throws(Rejection) {
@@ -82,8 +82,8 @@ extension RequestReader {
     }
 
     /// How long the poll is held. A client may ask for less in `x1-bmspy-timeout`, in milliseconds.
-    /// The poll then ends 20 ms before that time, as on Go nodes. A value that is not a number
-    /// above 0 is ignored.
+    /// The poll then ends 20 ms before that time, as on bilibili nodes. A value that is not a
+    /// number above 0 is ignored.
     func hold(_ header: Span<UInt8>?) -> TimeSpan {
         guard let header, case .value(let given) = WholeNumber.read(header), given > 0 else {
             return settings.pollHold

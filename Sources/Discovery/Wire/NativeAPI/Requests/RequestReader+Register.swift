@@ -70,7 +70,7 @@ extension RequestReader {
         return content
     }
 
-    /// Go nodes send addresses joined by commas. Clients send them joined or repeated.
+    /// bilibili nodes send addresses joined by commas. Clients send them joined or repeated.
     private mutating func addresses() throws(Rejection) -> [[UInt8]] {
         try fields.list(.addrs, into: &items, countMax: limits.addrsMax)
         if items.isEmpty { throw Rejection(FieldName.addrs.missing) }

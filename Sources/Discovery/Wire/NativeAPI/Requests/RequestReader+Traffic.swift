@@ -1,7 +1,7 @@
 import DiscoveryCore
 
-/// Reads schedule, evacuate and orders. Unlike the routes of Go nodes, the first two refuse what
-/// they do not know: a misspelt `dry_run` would move traffic.
+/// Reads `schedule`, `evacuate` and `orders`. Unlike the routes of bilibili nodes, the first two
+/// refuse what they do not know: a misspelt `dry_run` would move traffic.
 extension RequestReader {
     mutating func scheduleRequest() throws(Rejection) -> TrafficRequest {
         var operatorRule = try operatorRule(needsEnd: false)
@@ -46,7 +46,7 @@ extension RequestReader {
             machine.isEmpty ? .zone(zone) : .machine(machine, zone: zone), operatorRule)
     }
 
-    /// Nil: all orders are wanted.
+    /// Nil: all rules are wanted.
     func appOfRules() throws(Rejection) -> AppKey? {
         fields.first(.appid).isEmpty ? nil : try app(in: array(try fields.required(.env, limits)))
     }

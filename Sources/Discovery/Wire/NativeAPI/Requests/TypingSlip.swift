@@ -30,7 +30,7 @@ enum TypingSlip {
         }
         let known = FieldName.allCases.map(\.text)
         let absent = known.filter { !names.contains($0) }
-        // Go nodes send each other a `reg_timestamp`, which nobody reads.
+        // bilibili nodes send each other a `reg_timestamp`, which nobody reads.
         names.removeAll { $0 == "reg_timestamp" }
         for name in names.lazy.filter({ !known.contains($0) }).prefix(unknownNamesMax) {
             guard let meant = Spelling.nearest(to: name, among: absent) else { continue }

@@ -20,7 +20,7 @@ package struct WireLimits: Sendable, Equatable {
     package var appsMax = 1_000
     /// Hosts in one set.
     package var hostsMax = 1_000
-    /// Bytes of a JSON body. Everything a register may hold fits into a tenth of it.
+    /// Bytes of a JSON body. Everything a registration may hold fits into a tenth of it.
     package var jsonBytesMax = 1 << 20
     /// Bytes of another node's answer to fetch/all. An instance takes some 400, so there is room
     /// for more than two million. Reading the answer takes about four times as much memory.
@@ -31,7 +31,7 @@ package struct WireLimits: Sendable, Equatable {
 
 /// How `instances` is written.
 package enum InstancesShape: Hashable, Sendable {
-    /// A map of zone to instances, as Go nodes write it.
+    /// A map of zone to instances, as bilibili nodes write it.
     case byZone
     /// An array, and the map as `zone_instances`: the form that an unchanged brpc reads.
     case array

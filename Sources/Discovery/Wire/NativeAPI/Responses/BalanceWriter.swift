@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
-/// Writes the answer to balance, which Go nodes do not have: the instances that a caller is to use,
-/// with final weights, for programs that cannot calculate them.
+/// Writes the answer to balance, which bilibili nodes do not have: the instances that a caller is
+/// to use, with final weights, for programs that cannot calculate them.
 package enum BalanceWriter {
     /// `spill`: see `ViewWriter.appendFragment`.
     package static func append<Failure: Error>(

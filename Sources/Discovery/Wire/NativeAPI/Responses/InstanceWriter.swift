@@ -1,11 +1,12 @@
 import DiscoveryCore
 
-/// Writes one instance in the field order of Go nodes.
+/// Writes one instance in the field order of bilibili nodes.
 enum InstanceWriter {
     /// Room for the names of the fields, the status, five timestamps and a shaped weight.
     private static let fixedBytes = 296 + 8 * JSONBound.integer
 
-    /// The blank instance in the answer -404 to a renewal of an unknown host, as Go nodes send it.
+    /// The blank instance in the answer -404 to a renewal of an unknown host, as bilibili nodes
+    /// send it.
     static let blank = """
         {"region":"","zone":"","env":"","appid":"","hostname":"","addrs":null,"version":"",\
         "metadata":null,"status":0,"reg_timestamp":0,"up_timestamp":0,"renew_timestamp":0,\

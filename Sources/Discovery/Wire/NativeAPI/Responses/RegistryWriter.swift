@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
-/// Writes the answer to `fetch/all`. Instances are grouped by appid alone, over all envs, as Go
-/// nodes do.
+/// Writes the answer to `fetch/all`. Instances are grouped by appid alone, over all envs, as
+/// bilibili nodes do.
 package enum RegistryWriter {
     /// A piece ends after this many bytes, so that it fits into a cache of the processor.
     package static let pieceBytes = 256 * 1024
@@ -36,8 +36,9 @@ package enum RegistryWriter {
 }
 
 extension RegistryView {
-    /// The rows that fit, in the order of Go nodes. An instance that was cancelled and registered
-    /// again while the registry was being copied is there twice. Only the newer row counts.
+    /// The rows that fit, in the order of bilibili nodes. An instance that was cancelled and
+    /// registered again while the registry was being copied is there twice. Only the newer row
+    /// counts.
     package func listed(andUnlisted: Bool = false, _ fits: (InstanceKey) -> Bool) -> [Row] {
         let sorted = (andUnlisted ? rows + unlisted : rows).filter { fits($0.instance.key) }
             .sorted { $0.instance.key.precedes(before: $1.instance.key) }

@@ -1,10 +1,10 @@
 package import DiscoveryCore
 
-/// Writes the body of an answer, byte for byte as Go nodes do: `code`, `message` (the code again,
-/// or a sentence), `ttl` and, if the route has it, `data`. The answer to polls, and the one to a
-/// poll for an unknown application, have no `ttl`, and their fields are in alphabetical order: Go
-/// nodes write them from a map. The answer to an exchange is not JSON, unless the exchange is
-/// refused.
+/// Writes the body of an answer, byte for byte as bilibili nodes do: `code`, `message` (the code
+/// again, or a sentence), `ttl` and, if the route has it, `data`. The answer to polls, and the one
+/// to a poll for an unknown application, have no `ttl`, and their fields are in alphabetical order:
+/// bilibili nodes write them from a map. The answer to a replication message is not JSON, unless
+/// the message is refused.
 package enum ResponseWriter {
     static let dataHead = #"{"code":0,"message":"0","ttl":1,"data":"#
     static let missingHead = #"{"code":-404,"message":"-404","ttl":1,"data":"#

@@ -3,12 +3,13 @@ package import DiscoveryCore
 /// How `scheduler` is written. A client can read only one of the two shapes, and discards the whole
 /// answer if it gets the other one.
 package enum SchedulerShape: String, Sendable, CaseIterable {
-    /// `{"clients":{"sh001":{"zones":{"sh002":{"weight":1}}}},"remark":""}`: Go nodes,
-    /// kratos from v0.3 on.
+    /// `{"clients":{"sh001":{"zones":{"sh002":{"weight":1}}}},"remark":""}`: bilibili nodes, kratos
+    /// from v0.3 on.
     case object
     /// `[{"src":"sh001","dst":{"sh002":1}}]`: the Go SDK, kratos before v0.3.
     case array
-    /// As `object`, but clients that may need `array` are shown no schedule that orders alone make.
+    /// As `object`, but clients that may need `array` are shown no schedule that comes only from
+    /// traffic rules.
     case auto
 }
 

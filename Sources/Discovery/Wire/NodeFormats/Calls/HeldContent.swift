@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
 /// Reads the content of an instance that another node holds. That node has checked it when it came
-/// from a client, but the bytes come over the network. So the limits of a register apply again.
+/// from a client, but the bytes come over the network. So the limits of a registration apply again.
 package enum HeldContent {
     /// Returns nil if the content breaks a limit.
     package static func make(

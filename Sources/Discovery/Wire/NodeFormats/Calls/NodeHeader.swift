@@ -3,8 +3,9 @@ package import DiscoveryCore
 /// The header by which nodes of this project recognise each other, in requests and in answers:
 /// `Discovery-Node: 1 00c0ffee00c0ffee`, a digit and the `NodeID`.
 ///
-/// Release 1.0 takes a node with another digit than 1 for a Go node, and then sends it no drains.
-/// So the digit is always written as 1, and never decides anything here: `VersionsHeader` does.
+/// Release 1.0 takes a node with another digit than 1 for a bilibili node, and then sends it no
+/// drains. So the digit is always written as 1, and never decides anything here: `VersionsHeader`
+/// does.
 package enum NodeHeader {
     package static let name = "Discovery-Node"
     private static let prefix = "1 "

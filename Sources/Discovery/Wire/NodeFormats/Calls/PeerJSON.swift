@@ -1,7 +1,7 @@
 import DiscoveryCore
 
 /// The answers of other nodes in JSON. If an entry does not look like an instance, only that entry
-/// is left out. A Go node would reject the whole answer.
+/// is left out. A bilibili node would reject the whole answer.
 enum PeerJSON {
     /// The answer to register, renew, cancel, set and nodes, and every refusal.
     struct Answer: JSONReadable {
@@ -107,7 +107,7 @@ extension PeerJSON.HeldInstance {
         else { return nil }
         let state = Record.State(
             content: content, status: status, registered: registered, upSince: up)
-        // A node has sent the register with the mark, so only a later renewal is the client's.
+        // A node has sent the registration with the mark, so only a later renewal is the client's.
         let isEcho = renewed == registered && content.value(for: DrainMark.key) != nil
         return Record(
             key: key, version: dirty, kind: .instance(state),
@@ -122,7 +122,7 @@ extension PeerJSON.HeldInstance {
     }
 
     private func content(_ limits: WireLimits) -> InstanceContent? {
-        // A Go node may hold all addresses in one string, joined by commas.
+        // A bilibili node may hold all addresses in one string, joined by commas.
         var pieces: [Substring.UTF8View] = []
         for text in addrs {
             pieces += text.utf8.split(separator: UInt8(ascii: ","), maxSplits: limits.addrsMax + 1)

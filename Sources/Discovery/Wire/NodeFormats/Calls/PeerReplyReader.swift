@@ -1,7 +1,7 @@
 package import DiscoveryBilibiliNodes
 package import DiscoveryCore
 
-/// Reads the answers of other nodes: JSON as Go nodes write it, or the bytes of an exchange.
+/// Reads the answers of other nodes: JSON as bilibili nodes write it, or a replication message.
 /// Anything else becomes a sentence for the log.
 package enum PeerReplyReader {
     /// What was asked, as far as that decides how the answer is read.

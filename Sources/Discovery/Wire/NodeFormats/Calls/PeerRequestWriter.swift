@@ -12,11 +12,11 @@ package struct PeerMessage: Equatable, Sendable {
     package var body: [UInt8]
 }
 
-/// Writes this node's requests to other nodes. A Go node is sent what Go nodes send each other:
-/// forms with their names in alphabetical order, `from_zone=true`, and in `replication` whether the
-/// receiver is in the sender's zone. Two things differ. Each address is a parameter of its own,
-/// because the receiver takes joined ones for a single address. And a cancel has its version in
-/// `dirty_timestamp` too, which Go nodes skip.
+/// Writes this node's requests to other nodes. A bilibili node is sent what bilibili nodes send
+/// each other: forms with their names in alphabetical order, `from_zone=true`, and in `replication`
+/// whether the receiver is in the sender's zone. Two things differ. Each address is a parameter of
+/// its own, because the receiver takes joined ones for a single address. And a deregistration has
+/// its version in `dirty_timestamp` too, which bilibili nodes skip.
 package enum PeerRequestWriter {
     package static let exchangeType = "application/octet-stream"
     private static let formType = "application/x-www-form-urlencoded"
@@ -73,7 +73,8 @@ package enum PeerRequestWriter {
         return form.bytes
     }
 
-    /// `latest`: only for a cancel. A Go node takes it for the application's timestamp.
+    /// `latest`: only for a deregistration. A bilibili node takes it for the application's
+    /// timestamp.
     private static func form(_ write: BilibiliWrite, latest: Int64?) -> [UInt8] {
         let key = write.key
         var form = FormWriter()

@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
-/// The header in which a node's responses list the exchange versions that it speaks:
-/// `Discovery-Exchange: 1, 2`.
+/// The header in which a node's responses list the versions of the replication protocol that it
+/// speaks: `Discovery-Exchange: 1, 2`.
 package enum VersionsHeader {
     package static let name = "Discovery-Exchange"
     package static let value = ExchangeVersion.allCases.map { "\($0.rawValue)" }

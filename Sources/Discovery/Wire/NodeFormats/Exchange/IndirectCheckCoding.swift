@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// Writes and reads inquiries and testimonies, which only exchange version 2 has.
+/// Writes and reads the requests and responses of indirect checks, in protocol version 2.
 enum IndirectCheckCoding {
     static func append(_ checkRequests: [IndirectCheckRequest], to out: inout [UInt8]) {
         typealias Field = Schema.IndirectCheckRequest
@@ -71,7 +71,7 @@ enum IndirectCheckCoding {
         return request
     }
 
-    /// A finding that a later release has added decides nothing here.
+    /// A check status that a later release has added decides nothing here.
     static func response(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> IndirectCheckResponse {

@@ -1,4 +1,4 @@
-/// The field numbers of exchange version 2 and of store format 2.
+/// The field numbers of protocol version 2 and of store format 2.
 ///
 /// Released nodes and their files depend on these numbers: add fields, but never change one or use
 /// its number again. ../FORMAT.md has the types, and docs/internals/replication.md has the
@@ -119,7 +119,7 @@ enum Schema {
         case events = 1
     }
 
-    /// `Request.inquiries`, `Request.history` and `Response.testimonies`.
+    /// `Request.checkRequests`, `Request.eventSync` and `Response.checkResponses`.
     enum List: UInt8, ProtobufField {
         case items = 1
     }

@@ -292,7 +292,7 @@ struct Version1Reader {
         static let heard = 8
         static let entry = instanceKey + 16
         static let event = instanceKey + 28
-        /// A cancel without an origin is the shortest record.
+        /// A tombstone without an origin is the shortest record.
         static let record = instanceKey + 18
         /// How many bytes are reserved for the key of a renewal.
         static let renewalUsual = 64

@@ -16,7 +16,7 @@ enum RecordKind {
     static let drained: UInt8 = 4
 }
 
-/// Writes exchange version 1. Release 1.0 refuses a message with one byte more, so this layout is
+/// Writes protocol version 1. Release 1.0 refuses a message with one byte more, so this layout is
 /// frozen: kinds of records and events that it lacks must be left out.
 ///
 /// Behind the version come a kind byte, and the fields of the case in their order. Numbers are
@@ -94,7 +94,7 @@ enum Version1Writer {
         append(changes.records, &out)
     }
 
-    /// The bytes of a renewal after its key: the version and the silence.
+    /// The bytes of a renewal after its key: the version and the heartbeat's age.
     private static let renewalBytes = 12
 
     private static func append(_ reply: ChangesReply, _ out: inout [UInt8]) {

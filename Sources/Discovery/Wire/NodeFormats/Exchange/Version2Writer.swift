@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// Writes exchange version 2: one message of Protocol Buffers, with the fields of `Schema`.
+/// Writes protocol version 2: one message of Protocol Buffers, with the fields of `Schema`.
 enum Version2Writer {
     static func append(_ exchange: Exchange, to out: inout [UInt8]) {
         typealias Field = Schema.Request

@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// Writes and reads the conclusions of a zone, which only exchange version 2 has.
+/// Writes and reads zone results, which only protocol version 2 has.
 enum ZoneResultCoding {
     static func append(_ query: ZoneResultQuery, to out: inout [UInt8]) {
         typealias Field = Schema.ZoneResultQuery

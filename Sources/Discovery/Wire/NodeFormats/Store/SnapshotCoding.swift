@@ -38,7 +38,7 @@ package enum SnapshotCoding {
         out.append(Field.isWhole, flag: true)
     }
 
-    /// Throws for a record of an unknown kind: a backup must not lack one in silence.
+    /// Throws for a record of an unknown kind: a backup must not lack a record unnoticed.
     package static func read(_ bytes: Span<UInt8>) throws(Rejection) -> Transaction {
         var (message, stored, isWhole) = (
             ProtobufReader(bytes.indices), Transaction(time: .epoch), false

@@ -1,4 +1,4 @@
-/// The layout of a store's file. Counted apart from the versions of the exchange.
+/// The layout of a store's file. Counted apart from the versions of the replication protocol.
 ///
 /// Format 2 takes further fields, kinds of records and tables without a new number, because its
 /// readers leave alone what they do not know.

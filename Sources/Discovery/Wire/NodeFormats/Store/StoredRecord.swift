@@ -62,7 +62,7 @@ package enum StoredEvent {
 }
 
 extension RecordReader.Outcome {
-    /// The record, for readers that must not skip one in silence.
+    /// The record, for readers that must not skip a record unnoticed.
     func whole() throws(Rejection) -> Record {
         switch self {
         case .record(let record) where record.key.isHealth:

@@ -60,7 +60,7 @@ struct ListKey: Hashable, Sendable {
 
     /// Reads the list again. With the old `version`, a node that has started empty refuses. Unless
     /// the list `isOutdated`, Eureka's delta or `poll` first tell whether it has changed. `polls`
-    /// would be silent about an app that the node does not have.
+    /// would say nothing about an app that the node does not have.
     func refresh(after version: Int64, isOutdated: Bool) -> AgentRequest {
         var (target, headers) = (target, headers)
         if isEurekaApps, !isOutdated {

@@ -66,7 +66,7 @@ struct RememberedLists {
         return self[key].map { $0.response.aged(now - $0.confirmed) }
     }
 
-    /// A poll without news confirms nothing, because it is also silent about a denied app.
+    /// A poll without news confirms nothing, because it also says nothing about a denied app.
     mutating func take(_ response: inout AgentResponse, to kind: RequestKind, at now: Instant) {
         if response.isDenied { return kind.keys.forEach { remove($0) } }
         switch kind {
