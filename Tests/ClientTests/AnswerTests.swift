@@ -47,7 +47,7 @@ import Testing
         #expect(answer.instances.map(\.metadata) == [["y": "2"]])
     }
 
-    @Test func `metadata and lists may be null, as Go nodes send them`() throws {
+    @Test func `metadata and lists may be null, as bilibili nodes send them`() throws {
         let answer = try read(
             #"{"instances":{"z":[{"zone":"z","appid":"a","hostname":"h","addrs":null,"#
                 + #""metadata":null}]},"scheduler":null,"latest_timestamp":1}"#)

@@ -102,8 +102,8 @@ import Testing
             #"{"code":0,"data":{"infra.discovery":{"instances":{\#(nodes("sh001", 7)),"#
             + #"\#(nodes("sh002", 8))},"latest_timestamp":9}},"message":"0"}"#
         let transport = ScriptedTransport { asked in
-            guard asked.node == "seed:1" else { return .silence }
-            return asked.values("latest_timestamp").first == "0" ? .body(body) : .silence
+            guard asked.node == "seed:1" else { return .held }
+            return asked.values("latest_timestamp").first == "0" ? .body(body) : .held
         }
         try await Scripted.running(try Scripted.makeClient(transport, nodes: ["seed:1"])) {
             client in
@@ -125,7 +125,7 @@ import Testing
         let transport = ScriptedTransport { asked in
             let apps = asked.values("appid")
             guard apps.count <= 100 else { return .body(#"{"code":-400,"message":"too many"}"#) }
-            guard asked.values("latest_timestamp").contains("0") else { return .silence }
+            guard asked.values("latest_timestamp").contains("0") else { return .held }
             return .body(newsJSON(apps.map { ($0, 5, ["h"]) }))
         }
         try await Scripted.running(try Scripted.makeClient(transport)) { client in
@@ -196,7 +196,7 @@ import Testing
         let transport = ScriptedTransport { asked in
             let apps = asked.values("appid")
             if apps.contains("bad") { return refusal.map { .body($0) } ?? .status(414) }
-            guard asked.values("latest_timestamp").contains("0") else { return .silence }
+            guard asked.values("latest_timestamp").contains("0") else { return .held }
             return .body(newsJSON(apps.filter { $0.hasPrefix("app") }.map { ($0, 5, ["h"]) }))
         }
         let client = try Scripted.makeClient(transport, nodes: ["n1:1", "n2:1"])
@@ -248,7 +248,7 @@ import Testing
                 return proxy == asked.node
             }
             if isProxy { return .status(400) }
-            guard asked.values("latest_timestamp").contains("0") else { return .silence }
+            guard asked.values("latest_timestamp").contains("0") else { return .held }
             return .body(newsJSON(asked.values("appid").map { ($0, 5, ["h"]) }))
         }
         let client = try Scripted.makeClient(transport, nodes: ["n1:1", "n2:1"])
@@ -282,7 +282,7 @@ import Testing
     @Test func `an app that was forgotten is asked for from the beginning`() async throws {
         let transport = ScriptedTransport { asked in
             guard asked.values("appid").contains("a") else { return .body(Scripted.unchanged) }
-            guard asked.values("latest_timestamp").last == "0" else { return .silence }
+            guard asked.values("latest_timestamp").last == "0" else { return .held }
             return .body(newsJSON([("a", 5, ["h"])]))
         }
         let client = try Scripted.makeClient(transport) { $0.forgetAfter = .zero }
@@ -302,7 +302,7 @@ import Testing
 
     @Test func `an app that nobody holds on to is followed no longer`() async throws {
         let transport = ScriptedTransport { asked in
-            asked.values("appid").contains("b") ? .silence : .body(Scripted.unchanged)
+            asked.values("appid").contains("b") ? .held : .body(Scripted.unchanged)
         }
         let client = try Scripted.makeClient(transport) { $0.forgetAfter = .zero }
         try await Scripted.running(client) { client in
@@ -329,7 +329,7 @@ import Testing
             let again = newsJSON([("a", 9, ["h1"])]).replacing(
                 #""latest_timestamp":1}"#, with: #""latest_timestamp":8}"#)
             transport.answer { asked in
-                asked.values("latest_timestamp").last == "9" ? .silence : .body(again)
+                asked.values("latest_timestamp").last == "9" ? .held : .body(again)
             }
             _ = await client.picker(for: "b")
             await transport.wait { $0.last?.values("latest_timestamp")[1] == "9" }

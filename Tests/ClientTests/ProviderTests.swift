@@ -37,7 +37,7 @@ import Testing
             try await client.update("a", status: .waiting, metadata: ["x": "1"])
             transport.answer { asked in
                 switch asked.request.route {
-                case "polls": .silence
+                case "polls": .held
                 case "renew": .body(#"{"code":-404,"message":"-404","ttl":1,"data":null}"#)
                 default: .body(Scripted.done)
                 }
@@ -59,7 +59,7 @@ import Testing
             await transport.wait { $0.contains { $0.request.route == "renew" } }
             let first = transport.asked.last { $0.request.route == "renew" }?.node
             transport.answer { asked in
-                if asked.request.route == "polls" { return .silence }
+                if asked.request.route == "polls" { return .held }
                 return asked.node == first ? .failure : .body(Scripted.done)
             }
             await transport.wait {
@@ -79,14 +79,14 @@ import Testing
             try await client.register(Registration(appID: "a", addresses: ["http://h:1"]))
             transport.answer { asked in
                 switch asked.request.route {
-                case "polls": .silence
+                case "polls": .held
                 case "renew": .late(Scripted.notFound, .milliseconds(100))
                 default: .body(Scripted.done)
                 }
             }
             await transport.wait { $0.last?.request.route == "renew" }
             try await client.deregister("a")
-            // What follows the renewal comes before the cancel, which is the last word.
+            // What follows the renewal comes before the deregistration, which is the last word.
             func writes() -> [String] {
                 transport.asked.map(\.request.route).filter { $0 != "polls" }
             }
@@ -104,7 +104,7 @@ import Testing
             try await client.register(Registration(appID: "a", addresses: ["http://h:1"]))
             transport.answer { asked in
                 switch asked.request.route {
-                case "polls": .silence
+                case "polls": .held
                 case "set": .body(#"{"code":-400,"message":"h is not registered","ttl":1}"#)
                 case "renew": .body(Scripted.notFound)
                 default: .body(Scripted.done)
@@ -128,7 +128,7 @@ import Testing
 
     @Test func `a registry that hangs does not keep the program from ending`() async throws {
         let transport = ScriptedTransport { asked in
-            asked.request.route == "register" ? .body(Scripted.done) : .silence
+            asked.request.route == "register" ? .body(Scripted.done) : .held
         }
         let client = try Scripted.makeClient(transport) {
             $0.leaveTimeout = .milliseconds(100)
@@ -169,7 +169,7 @@ import Testing
                 + "(n1:1: Broken(); n2:1: code -503, full)")
     }
 
-    @Test func `the program goes on for a while after its cancels`() async throws {
+    @Test func `the program goes on for a while after its deregistrations`() async throws {
         let transport = ScriptedTransport(Scripted.takeWrites)
         let grace = Duration.milliseconds(300)
         let client = try Scripted.makeClient(transport) { $0.gracePeriod = grace }
@@ -183,7 +183,7 @@ import Testing
 
     @Test func `a write that hangs does not keep the program from ending`() async throws {
         let transport = ScriptedTransport { asked in
-            asked.request.route == "set" ? .silence : Scripted.takeWrites(asked)
+            asked.request.route == "set" ? .held : Scripted.takeWrites(asked)
         }
         let client = try Scripted.makeClient(transport) {
             $0.leaveTimeout = .milliseconds(100)
@@ -204,7 +204,7 @@ import Testing
 
     @Test func `who waits for his turn may give up`() async throws {
         let transport = ScriptedTransport { asked in
-            asked.request.route == "set" ? .silence : Scripted.takeWrites(asked)
+            asked.request.route == "set" ? .held : Scripted.takeWrites(asked)
         }
         let client = try Scripted.makeClient(transport)
         try await Scripted.running(client) { client in
@@ -224,7 +224,7 @@ import Testing
 
     // MARK: What was given up
 
-    /// Refuses nothing, but for a `set` that was taken and whose answer is lost.
+    /// Refuses nothing, but for an update that was taken and whose answer is lost.
     @Test func `a change whose answer was lost is taken back with the next renewal`() async throws {
         let transport = ScriptedTransport { asked in
             asked.request.route == "set" ? .failure : Scripted.takeWrites(asked)
@@ -247,7 +247,7 @@ import Testing
         #expect(registers.last?.values("metadata") == [#"{"x":"1"}"#])
     }
 
-    @Test func `a register in place of another whose answer was lost is taken back too`()
+    @Test func `a registration in place of another whose answer was lost is taken back too`()
         async throws
     {
         let transport = ScriptedTransport(Scripted.takeWrites)
@@ -289,7 +289,7 @@ import Testing
         #expect(again.values("status") == ["1"])
     }
 
-    @Test func `a register whose answer was lost is cancelled at the end`() async throws {
+    @Test func `a registration whose answer was lost is cancelled at the end`() async throws {
         let transport = ScriptedTransport { asked in
             asked.request.route == "register" ? .failure : Scripted.takeWrites(asked)
         }
@@ -314,7 +314,7 @@ import Testing
         #expect(cancelled.map { $0.values("appid") } == [["a"]])
     }
 
-    @Test func `a cancel that no node heard is said again at the end`() async throws {
+    @Test func `a deregistration that no node got is sent again at the end`() async throws {
         let transport = ScriptedTransport { asked in
             asked.request.route == "cancel" ? .failure : Scripted.takeWrites(asked)
         }
@@ -327,7 +327,7 @@ import Testing
         #expect(transport.count("cancel") == 2)
     }
 
-    @Test func `a register under way when the program ends is cancelled`() async throws {
+    @Test func `a registration under way when the program ends is cancelled`() async throws {
         let leaving = Mutex<RegistryClient?>(nil)
         let transport = ScriptedTransport { asked in
             guard asked.request.route == "register" else { return Scripted.takeWrites(asked) }

@@ -44,7 +44,7 @@ enum Scripted {
         }
     }
 
-    /// News of an app for who has none, else silence.
+    /// News of an app for a client that has none. Any other request is held.
     static func answerOnce(
         _ asked: ScriptedTransport.Asked, _ app: String, latest: Int, hosts: [String]
     ) -> ScriptedTransport.Reply {
@@ -52,12 +52,12 @@ enum Scripted {
         let apps = asked.values("appid")
         guard let place = apps.firstIndex(of: app),
             Int(asked.values("latest_timestamp")[place]) ?? 0 < latest
-        else { return .silence }
+        else { return .held }
         return .body(newsJSON([(app, latest, hosts)]))
     }
 
     /// Polls hang, and every write is taken.
     static func takeWrites(_ asked: ScriptedTransport.Asked) -> ScriptedTransport.Reply {
-        asked.request.route == "polls" ? .silence : .body(done)
+        asked.request.route == "polls" ? .held : .body(done)
     }
 }

@@ -25,7 +25,7 @@ final class ScriptedTransport: Transport {
         /// Of HTTP itself.
         case status(UInt)
         /// Held until somebody gives the request up.
-        case silence
+        case held
     }
 
     struct Broken: Error {}
@@ -77,7 +77,7 @@ final class ScriptedTransport: Transport {
             return Array(text.utf8)
         case .status(let status): throw BadStatus(status: status)
         case .failure: throw Broken()
-        case .silence:
+        case .held:
             try await Task.sleep(for: time)
             throw Broken()
         }

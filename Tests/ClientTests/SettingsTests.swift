@@ -16,7 +16,7 @@ import Logging
         change(&configuration)
         #if Integrations
         return try RegistryClient(
-            configuration, transport: ScriptedTransport { _ in .silence },
+            configuration, transport: ScriptedTransport { _ in .held },
             random: SystemRandomNumberGenerator(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         #else

@@ -14,6 +14,6 @@ import Testing
     @Suite(.serialized) struct Clusters {}
 }
 
-/// Tests of the program that mostly wait: for processes, leases and silent nodes. The suites run at
+/// Tests of the program that mostly wait: for processes, leases and time-outs. The suites run at
 /// the same time, and in most of them one test after the other.
 @Suite(.onOwnThread, .sixAtATime) struct SideBySideTests {}

@@ -8,7 +8,7 @@ internal import DiscoveryWire
 @testable internal import DiscoveryShared
 
 /// The entry point of libFuzzer. Gives the same bytes to every parser of files, to the readers of
-/// the exchange, xDS and gRPC, and to filters. A trap or a sanitizer's report is a finding.
+/// the replication protocol, xDS and gRPC, and to filters. A trap or a sanitizer's report is a bug.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))

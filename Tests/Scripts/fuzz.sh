@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Fuzzes the parsers of files, filters and the exchange with libFuzzer and AddressSanitizer, for $1
-# seconds. The corpus and any input that has failed stay in .build-fuzz.
+# Fuzzes the parsers of files, filters and the replication protocol with libFuzzer and
+# AddressSanitizer, for $1 seconds. The corpus and any input that has failed stay in .build-fuzz.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 scratch=.build-fuzz
@@ -18,7 +18,7 @@ printf %s 'not (a in Tags or "/Meta/a" != "\x61") and Port == 80 or Checks.Up ==
 printf %s 'any Checks as i, c { all c.Tags as t { t is not empty and Meta["a"] matches b } }' \
     >$scratch/corpus/loops
 printf %s '(?i)^(?P<n>a|[^b-d[:digit:]\W]){1,3}?\b\x{e9}*\Q.\E$' >$scratch/corpus/pattern
-# A cancel in each version of the exchange.
+# A deregistration in each version of the replication protocol.
 printf '\1\1\1\0\0\0\0\0\0\0\1\1e\1a\1z\1h%016d\0\0' 0 >$scratch/corpus/version1
 printf '\2\n\16\32\14\n\10\1e\1a\1z\1h2\0' >$scratch/corpus/version2
 # A heartbeat by digest, and a compressed message.

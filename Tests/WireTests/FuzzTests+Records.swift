@@ -56,7 +56,7 @@ extension FuzzTests {
         }
     }
 
-    /// `isFromBilibili`: how long an instance is silent need not be known.
+    /// `isFromBilibili`: the age of an instance's heartbeat need not be known.
     func check(_ record: Record, isFromBilibili: Bool = false) {
         checkKey(record.key.instance.packed, 4)
         checkText(record.origin)

@@ -26,7 +26,7 @@ final class ImportRig {
         reconciler.finishList(at: now)
     }
 
-    /// Returns the number of registers and cancels.
+    /// Returns the number of registrations and deregistrations.
     @discardableResult
     func write(after time: TimeSpan = Reconciler<EndpointSlice.Member>.grace) -> Int {
         now += time

@@ -6,7 +6,7 @@ import Testing
 @testable import DiscoveryCommands
 
 @Suite(.onOwnThread) struct ImportedInstancesTests {
-    /// The guard against mass cancels protects only pods that are known to be registered.
+    /// The guard against mass deregistrations protects only pods that are known to be registered.
     @Test func `the writes that a node answers before it fails are noted`() throws {
         let (descriptor, port) = try LoopbackSocket.listen(blocks: true)
         Thread.detachNewThread {

@@ -74,7 +74,7 @@ struct ReconcilerTests {
         #expect(rig.write() == 0 && rig.registry.count == 3)
     }
 
-    /// The writes at the first node are newer, and would win at the healing.
+    /// The writes at the first node are newer, and would win at the end of the partition.
     @Test func `a node behind a partition is written to although it is right by chance`() throws {
         try rig.list([slice(0..<3)])
         rig.write()

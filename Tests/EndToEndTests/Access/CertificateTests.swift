@@ -11,13 +11,13 @@ extension TestCertificate {
         }
     }
 
-    /// The lines of `[tls]` that admit only clients of this authority.
+    /// The lines of `[tls]` that admit only clients of this CA.
     fileprivate var required: String { "client_ca = \"\(chain)\"\nclients = \"require\"\n" }
 }
 
 extension EndToEndTests.UnderLoad {
     @Suite struct CertificateSpeedTests {
-        @Test func `a new certificate and a new authority are taken within a second`() throws {
+        @Test func `a new certificate and a new CA are taken within a second`() throws {
             let (own, authority) = (try TestCertificate("own"), try TestCertificate("clients"))
             let (former, next) = (try TestCertificate("former"), try TestCertificate("next"))
             try authority.overwrite(with: former)

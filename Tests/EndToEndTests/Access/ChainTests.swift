@@ -5,7 +5,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// Certificates as real authorities issue them.
+    /// Certificates as real CAs issue them.
     @Suite(.serialized) struct ChainTests {
         private let files: Authority
 
@@ -41,8 +41,7 @@ extension SideBySideTests {
             #expect(abs(end - time(nil) - 10 * 3_600) < 600)
         }
 
-        @Test func `an intermediate may be the authority, and both sides explain a refusal`() throws
-        {
+        @Test func `an intermediate may be the CA, and both sides explain a refusal`() throws {
             for name in ["good", "revoked"] { try files.issue(name, by: "middle") }
             try files.issue("cousin", by: "root")
             try files.sign(as: "middle", "-revoke revoked")

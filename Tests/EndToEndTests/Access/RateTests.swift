@@ -33,7 +33,7 @@ extension SideBySideTests {
 
         /// If these requests waited, at least every second round after the tenth would take a
         /// second.
-        @Test func `renewals, cancels and other nodes never wait`() throws {
+        @Test func `renewals, deregistrations and other nodes never wait`() throws {
             let end = ContinuousClock.now + .seconds(30)
             for _ in 0..<100 {
                 #expect(try node.get(fetch, ["Discovery-Token: 0123456789abcdef"]).code == 0)

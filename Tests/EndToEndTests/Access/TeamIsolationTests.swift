@@ -10,7 +10,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// The team `shop` and callers without a token try every route on the hidden app `pay.api`.
+    /// The team `shop` and callers without a token try every route on the denied app `pay.api`.
     @Suite struct TeamIsolationTests {
         private struct Attempt {
             /// Follows the route's path, in which parameters name the instances of `pay.api`.
@@ -250,8 +250,8 @@ extension SideBySideTests {
             #expect(isRenewed)
         }
 
-        /// The room for orders is shared out by author, and a team may have many addresses.
-        @Test func `the author of a team's order is the team`() throws {
+        /// The room for traffic rules is shared out by author, and a team may have many addresses.
+        @Test func `the author of a team's traffic rule is the team`() throws {
             let order = "env=dev&appid=pay.api&spill_over=50"
             let reply = try send("POST", "/discovery/schedule", order, as: Self.pay)
             #expect(try reply.json["data"]["order"]["author"].string == "pay")

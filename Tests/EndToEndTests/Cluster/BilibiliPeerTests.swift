@@ -6,10 +6,10 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// A cluster with Go nodes in it: they are spoken to as they speak.
+    /// A cluster with bilibili nodes in it: they are spoken to as they speak.
     @Suite(.serialized) struct BilibiliPeerTests {
-        /// A node with a Go node in its zone and one in another. It has compared itself with both:
-        /// a comparison that is still under way would tell them of what the test writes.
+        /// A node with a bilibili node in its zone and one in another. It has compared itself with
+        /// both: a comparison that is still under way would tell them of what the test writes.
         private struct Mixed {
             let near: BilibiliPeer
             let far: BilibiliPeer
@@ -33,7 +33,7 @@ extension SideBySideTests {
                     try eventually { try node.metric("discovery_peer_up", ["kind": "go"]) == 2 })
             }
 
-            /// Until nothing waits to be sent. A renewal is not sent while its register waits.
+            /// Until nothing waits to be sent. A renewal is not sent while its registration waits.
             func waitUntilTold() throws {
                 #expect(try eventually { try node.metric("discovery_peer_queue") == 0 })
             }
@@ -52,7 +52,7 @@ extension SideBySideTests {
             throw Failure("no \(host)")
         }
 
-        @Test func `each write is told once, in the words of Go nodes`() throws {
+        @Test func `each write is told once, in the words of bilibili nodes`() throws {
             let mixed = try Mixed()
             let node = mixed.node
             #expect(try node.register("a", Self.values).code == 0)
@@ -71,7 +71,7 @@ extension SideBySideTests {
             for (peer, replication) in peers {
                 #expect(eventually { peer.writes().count == 4 })
                 let writes = peer.writes()
-                // What `set` makes of an instance is told as a register.
+                // An updated instance is sent as a registration.
                 #expect(writes.map(\.route) == ["register", "renew", "register", "cancel"])
                 for write in writes {
                     #expect(write["replication"] == [replication])
@@ -93,7 +93,7 @@ extension SideBySideTests {
                 let names = Set(writes[1].form.map(\.name))
                 #expect(names.isDisjoint(with: ["addrs", "metadata", "status"]))
             }
-            // The node announces itself as well, and sends Go nodes no exchange.
+            // The node announces itself as well, and sends bilibili nodes no replication message.
             for (peer, _) in peers {
                 #expect(peer.writes("infra.discovery").first?.route == "register")
                 #expect(!peer.requests.contains { $0.route == "exchange" })
@@ -102,7 +102,7 @@ extension SideBySideTests {
                 try node.metric("discovery_peer_up", ["kind": "go"]) == 2)
         }
 
-        @Test func `a renewal of what it does not hold brings a register`() throws {
+        @Test func `a renewal of what it does not hold brings a registration`() throws {
             let mixed = try Mixed()
             #expect(try mixed.node.register("a").code == 0)
             mixed.near.answer { request in
@@ -132,7 +132,7 @@ extension SideBySideTests {
             #expect(answer.text.contains("http://10.0.0.9:80"))
             #expect(try version(mixed.node, "a") == newer)
             // Whoever told it has told the others of the zone, and its contacts, too. Behind the
-            // next register nothing is to come any more.
+            // next registration nothing is to come any more.
             #expect(try mixed.node.register("b").code == 0)
             for peer in [mixed.near, mixed.far] {
                 #expect(eventually { peer.writes().contains { $0["hostname"] == ["b"] } })

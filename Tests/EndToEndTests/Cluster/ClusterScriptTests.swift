@@ -64,7 +64,8 @@ extension SideBySideTests {
             private static let original = Repository.root.appending(path: "config/cluster")
         }
 
-        @Test func `five nodes tell each other of a register, and go on when one is killed`() throws
+        @Test func `five nodes tell each other of a registration, and go on when one is killed`()
+            throws
         {
             let script = try Script()
             let rows = try script.rows()

@@ -45,8 +45,8 @@ extension EndToEndTests.Clusters {
                 })
         }
 
-        /// Longer than it serves clients for. A register is under way, the cancel of the node
-        /// itself waits behind it.
+        /// Longer than it serves clients for. A registration is under way, and the node's own
+        /// deregistration waits behind it.
         @Test func `a node stays until what it has to say has been said`() throws {
             let ports = try (0..<2).map { _ in try ReservedPort() }
             let proxy = try TCPProxy(to: ports[1].number)

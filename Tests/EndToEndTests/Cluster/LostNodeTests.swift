@@ -130,7 +130,7 @@ extension EndToEndTests.Clusters {
             #expect(try node.drainedHosts == ["h2"])
         }
 
-        /// A provider may have died since: its register would bring it back.
+        /// A provider may have died since: its registration would bring it back.
         @Test func `a stopped node does not carry out what a client has given up meanwhile`() throws
         {
             let group = try NodeGroup(

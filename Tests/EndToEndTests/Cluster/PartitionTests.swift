@@ -29,7 +29,7 @@ extension EndToEndTests {
         }
 
         @Test(arguments: [TCPProxy.Mode.stalled, .broken])
-        func `what happened on both sides of a partition of zones is there when it heals`(
+        func `what happened on both sides of a partition of zones is there when it ends`(
             _ mode: TCPProxy.Mode
         ) throws {
             let (group, proxies) = try start(["sh001", "sh002"])

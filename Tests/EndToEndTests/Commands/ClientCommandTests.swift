@@ -158,7 +158,7 @@ extension SideBySideTests {
                         addresses[0], group.seats[1].address, "sh002", "own", "yes", "0", "0", "ms",
                     ]
             )
-            // A comparison that overlapped a register has counted it as divergent.
+            // A comparison that overlapped a registration has counted it as divergent.
             #expect(peer.last.flatMap { Int($0) }.map { $0 <= 2 } == true)
             #expect(ended.lines.last == "\(addresses[2]): cannot connect: Connection refused")
             #expect(
@@ -236,7 +236,7 @@ extension SideBySideTests {
                         + "h1; instances registered before it: 1\n"))
         }
 
-        @Test func `Go nodes write null, and differ by nothing for it`() throws {
+        @Test func `bilibili nodes write null, and differ by nothing for it`() throws {
             func all(_ metadata: String, _ addrs: String) -> String {
                 #"{"code":0,"data":{"a":[{"env":"dev","appid":"a","zone":"z","hostname":"h","#
                     + #""status":1,"addrs":\#(addrs),"metadata":\#(metadata)}]},"message":"0"}"#

@@ -9,7 +9,7 @@ extension SideBySideTests {
     @Suite(.serialized) struct CheckTests {
         private let quick = "interval=1s failures=1"
 
-        @Test func `the evidence says which address localhost has meant`() throws {
+        @Test func `a failure says which address localhost has meant`() throws {
             let (node, closed) = (try NodeProcess(NodeProcess.allowsLoopback), try ReservedPort())
             let check = "tcp://localhost:\(closed.number)"
             #expect(try node.register("a", at: "http://h:1", check: "\(check) \(quick)").code == 0)
@@ -35,10 +35,10 @@ extension SideBySideTests {
                 #expect(try eventually { try node.renew("a").code == 0 && node.upHosts == [] })
                 #expect(try node.metric("discovery_instances_critical") == 1)
             }
-            let evidence = "\(service.url)/health answers 503, seen by 127.0.0.1:"
+            let failure = "\(service.url)/health answers 503, seen by 127.0.0.1:"
             for words in [["why", "demo.app", "a"], ["fetch", "demo.app", "--status", "all"]] {
                 let output = try Command.run(words + ["--env", "dev"], try group[2]).output
-                #expect(output.contains(evidence) && !output.contains("secret"))
+                #expect(output.contains(failure) && !output.contains("secret"))
             }
             let export = try Command.run(["export"], try group[0]).output
             #expect(export.contains(#""status":1"#) && !export.contains("discovery.health"))
@@ -48,7 +48,7 @@ extension SideBySideTests {
         }
 
         @Test(arguments: [SIGKILL, SIGSTOP])
-        func `another node checks within 10 s when the owner dies`(signal: Int32) throws {
+        func `another node checks within 10 s when the checking node dies`(signal: Int32) throws {
             let group = try NodeGroup(["sh001", "sh001"], more: NodeProcess.allowsLoopback)
             try group.waitUntilMet()
             let service = try CheckedService()
@@ -82,7 +82,7 @@ extension SideBySideTests {
                 ("HTTP/1.1 103 Early\r\n\r\nHTTP/1.0 500 X\r\n\r\n", "critical: URL answers 500"),
                 ("HTTP/1.1 500 X\r\nContent-Length: 99999999\r\n\r\n", "critical: URL answers 500"),
             ] as [(String?, String)])
-        func `the evidence says what the service did`(response: String?, mark: String) throws {
+        func `a failure says what the service did`(response: String?, mark: String) throws {
             let (node, service) = (
                 try NodeProcess(NodeProcess.allowsLoopback), try CheckedService()
             )
@@ -227,7 +227,7 @@ extension SideBySideTests {
             #expect(ended.code == 4 && ended.errors.contains("cannot be permanent"))
         }
 
-        @Test func `a Go node is told of a critical instance, and of its recovery`() throws {
+        @Test func `a bilibili node is told of a critical instance, and of its recovery`() throws {
             let (peer, service) = (try BilibiliPeer(), try CheckedService())
             let node = try NodeProcess(
                 "nodes = [\"\(peer.address)\"]\n" + NodeProcess.allowsLoopback)

@@ -24,9 +24,9 @@ extension SideBySideTests {
             let why = try Command.run(
                 ["why", "demo.app", "a", "--env", "dev"], try group[2])
             let (port, observer) = (providers[0].process.port, group.seats[0].address)
-            let evidence = "port \(port) refuses connections, seen by \(observer)"
-            #expect(why.output.contains("  out of traffic: \(evidence)"))
-            #expect(why.output.contains("takes no traffic: \(evidence)."))
+            let failure = "port \(port) refuses connections, seen by \(observer)"
+            #expect(why.output.contains("  out of traffic: \(failure)"))
+            #expect(why.output.contains("takes no traffic: \(failure)."))
             #expect(
                 try group.nodes.map { try $0.metric("discovery_instances_critical") } == [1, 1, 1])
             #expect(try group.nodes.map { try $0.metric("discovery_crashes_total") } == [1, 0, 0])
@@ -85,7 +85,7 @@ extension SideBySideTests {
                 #expect(
                     try foreign.exchange(HTTPRequest.post("/discovery/register", form)).code == 0)
             }
-            // Probes begin in the order of the registers, so this one is the last.
+            // Probes begin in the order of the registrations, so this one is the last.
             let closed = try ReservedPort()
             #expect(try node.register("last", [("addrs", "http://\(closed.address)")]).code == 0)
             #expect(try eventually { try node.probes("refused") > 0 })

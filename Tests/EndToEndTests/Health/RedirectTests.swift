@@ -72,8 +72,8 @@ extension SideBySideTests {
                 })
         }
 
-        /// Defect: the lists of all services showed the former evidence for up to a minute.
-        @Test func `the agent's list has the latest evidence`() throws {
+        /// Defect: the lists of all services showed the former result for up to a minute.
+        @Test func `the agent's list has the latest result`() throws {
             let (node, service) = (try NodeProcess(settings), try CheckedService())
             service.answer(nil)
             let members = #""HTTP":"\#(service.url)","Timeout":"500ms""#

@@ -7,7 +7,7 @@ import Testing
 extension EndToEndTests.UnderLoad {
     /// What a client without any token can do to others: not much. It comes from 127.0.0.2.
     @Suite struct GreedyClientTests {
-        /// Defects: 2 MB of `set` silenced a node for ten seconds; answers that nobody read took
+        /// Defects: an update of 2 MB stalled a node for ten seconds; answers that nobody read took
         /// gigabytes; living providers were evicted meanwhile.
         @Test func `renewals are answered while a greedy client does its worst`() throws {
             OpenFiles.raiseLimit()

@@ -85,7 +85,7 @@ extension EndToEndTests.OneNode {
                 })
         }
 
-        @Test func `silent connections are closed, but not while a poll is held on them`() throws {
+        @Test func `idle connections are closed, but not while a poll is held on them`() throws {
             let node = try NodeProcess("[limits]\nhead_seconds = 1\nidle_seconds = 1\n")
             let poller = try node.connect()
             try poller.send(

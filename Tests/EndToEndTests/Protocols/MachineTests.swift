@@ -185,7 +185,7 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.contains("a check with headers") })
         }
 
-        @Test func `an override outlasts a register, and UP does not hide a drain`() throws {
+        @Test func `an override outlasts a registration, and UP does not hide a drain`() throws {
             let node = try NodeProcess(Self.settings)
             func shown() throws -> [String] {
                 let instance = try node.eurekaJSON("apps/DEMO.APP/e")["instance"]

@@ -16,7 +16,7 @@ extension SideBySideTests {
     /// - 1.2.0 has a traffic rule of each kind, an evacuation that was ended, an instance whose TTL
     ///   has expired, and two instances that self-preservation kept after their leases.
     /// - 1.3.0 has splits by version and by metadata, a split that was cleared, the warm-ups of an
-    ///   app and of an env, and the history of these rules.
+    ///   app and of an env, and the events of these rules.
     /// - 1.4.0 has a split that two updates made, a drain, a warm-up and a permanent instance.
     /// - 1.5.0 has a label, an edited instance, and copies from Consul and Eureka. The mirror has
     ///   removed one copy, and another is unlisted because its provider has registered itself.
@@ -133,7 +133,8 @@ extension SideBySideTests {
             #expect(try balance.json["data"]["instances"].list.count == 3)
         }
 
-        @Test func `the clients of 1.1.0 go on with their IDs, checks and orders`() throws {
+        @Test func `the clients of 1.1.0 go on with their IDs, checks and operator actions`() throws
+        {
             try StoreFixtureTests.install("store-1.1.0", in: folder)
             let node = try start()
             func passing() throws -> Set<String> {

@@ -56,7 +56,7 @@ extension SideBySideTests {
                 #expect(timeless(recorded).contains(timeless(reply.text)), "\(reply.text)")
             }
             #expect(try node.drainedHosts == ["absent", "drained"])
-            // The tombstone refuses a register that is older than its cancel.
+            // The tombstone refuses a registration that is older than its deregistration.
             let old = [("replication", "true"), ("dirty_timestamp", "1")]
             _ = try node.register("cancelled", old)
             #expect(try node.upHosts == ["plain", "rich", "undrained", "far"])

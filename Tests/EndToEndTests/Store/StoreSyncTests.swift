@@ -10,7 +10,7 @@ extension SideBySideTests {
     /// What a power cut would leave, judged by the order of the node's system calls.
     @Suite(.enabled(if: FileManager.default.isExecutableFile(atPath: strace)))
     struct StoreSyncTests {
-        @Test func `a register is synced unasked, and a drain before its response`() throws {
+        @Test func `a registration is synced unasked, and a drain before its response`() throws {
             let folder = try TemporaryFolder()
             // With -D the node stays the child of this test.
             let tracer = [

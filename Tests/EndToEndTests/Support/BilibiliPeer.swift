@@ -4,8 +4,8 @@ import TestSupport
 
 @testable import ProcessSupport
 
-/// A Go node, as far as another node sees it: writes down what it is sent, and answers as it is
-/// told.
+/// A bilibili node, as far as another node sees it: writes down what it is sent, and answers as it
+/// is told.
 final class BilibiliPeer {
     struct Request: Sendable {
         var method: String
@@ -24,13 +24,13 @@ final class BilibiliPeer {
 
     typealias Answer = @Sendable (Request) -> String
 
-    private enum Silence { case none, wanted, kept }
+    private enum Hang { case none, wanted, kept }
 
     private final class Shared: Sendable {
         let requests = Mutex<[Request]>([])
         let answer: Mutex<Answer>
         let isEnded = Mutex(false)
-        let age = Mutex(Silence.none)
+        let hang = Mutex(Hang.none)
 
         init(_ answer: @escaping Answer) { self.answer = Mutex(answer) }
     }
@@ -61,9 +61,9 @@ final class BilibiliPeer {
                 return shared.answer.withLock { $0 }(request)
             }
             while !shared.isEnded.withLock({ $0 }) {
-                let isSilent = shared.age.withLock { age in
-                    if age == .wanted { age = .kept }
-                    return age == .kept
+                let isSilent = shared.hang.withLock { hang in
+                    if hang == .wanted { hang = .kept }
+                    return hang == .kept
                 }
                 if isSilent {
                     _ = poll(nil, 0, 10)
@@ -89,8 +89,8 @@ final class BilibiliPeer {
     /// Takes connections and requests, as the system does for it, and says nothing any more when
     /// this returns.
     func stopAnswering() {
-        shared.age.withLock { $0 = .wanted }
-        _ = eventually { shared.age.withLock { $0 } == .kept }
+        shared.hang.withLock { $0 = .wanted }
+        _ = eventually { shared.hang.withLock { $0 } == .kept }
     }
 
     /// From now on; nil: as before.

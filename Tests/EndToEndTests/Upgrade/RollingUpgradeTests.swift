@@ -15,7 +15,7 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
     private let folder: TemporaryFolder
     private let living = (0..<30).map { "living\($0)" }
 
-    /// Release 1.0 has store format 1 and exchange version 1. Later ones need no conversion.
+    /// Release 1.0 has store format 1 and protocol version 1. Later ones need no conversion.
     let isFromFirstRelease: Bool
     /// Release 1.3 has added splits, warm-ups and the protocol of an author.
     let isBeforeSplits: Bool
@@ -49,7 +49,7 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
     }
 
     @Test(arguments: [["sh001", "sh001", "sh001"], ["sh001", "sh001", "sh002"]])
-    func `no list is ever short, and no drain or cancel is lost`(zones: [String]) throws {
+    func `no list is ever short, and no drain or removal is lost`(zones: [String]) throws {
         let group = try startGroup(zones)
         let drained = (0..<21).map { "drained\($0)" }
         for host in living + drained { #expect(try group[0].register(host).code == 0) }
@@ -120,7 +120,7 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         withExtendedLifetime(database) {}
     }
 
-    @Test func `an order that either release takes holds at both`() throws {
+    @Test func `an operator action that either release takes holds at both`() throws {
         if isFromFirstRelease { return }
         let group = try startGroup(["sh001", "sh001"], more: NodeProcess.foreignProtocols)
         let service = #"{"Name":"web","Port":1,"Checks":[{"TTL":"1h"},{"TTL":"1h","CheckID":"b"}]}"#
@@ -192,7 +192,7 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         try expect(group) { try count(at: $0) == 1 }
         service.answer(status: 503)
         try expect(group) { try count(at: $0) == 0 }
-        // Back at the release, the node takes itself for the owner, and runs the stand-in.
+        // Back at the release, the node takes itself for the checking node, and runs the stand-in.
         #expect(try group[0].stop() == .exited(0) && group[1].stop() == .exited(0))
         let old = try start(0, isNew: false)
         #expect(try eventually { try old.metric("discovery_check_runs_total") > 2 })

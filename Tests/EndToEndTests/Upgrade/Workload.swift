@@ -9,7 +9,7 @@ import TestSupport
 final class Workload: Sendable {
     private struct State {
         var isOver = false
-        /// Hosts that no list may have, because all nodes knew of their drain or cancel.
+        /// Hosts that no list may have, because all nodes knew of their drain or removal.
         var removed: Set<String> = []
         var faults: [String] = []
         var lists: [UInt16: Int] = [:]

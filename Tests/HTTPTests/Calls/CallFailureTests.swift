@@ -104,7 +104,7 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
     @Test(arguments: [
         "", "HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n", "HTTP/1.0 200\r\n\r\n",
     ])
-    func `a server that falls silent costs no more than the call's time`(_ begin: String) throws {
+    func `a server that stops sending costs no more than the call's time`(_ begin: String) throws {
         let host = ScriptedHost { socket, _ in
             socket.send(begin)
             while socket.receiveSome() != nil {}

@@ -38,7 +38,7 @@ struct CallProgressTests {
         #expect(try outcome(of: host, bodyCount: 32 << 20, stall: 2_000) == nil)
     }
 
-    @Test func `a host that takes the request and falls silent is given up`() throws {
+    @Test func `a host that takes the request and does not respond is given up`() throws {
         let host = ScriptedHost { socket, _ in while socket.receiveSome() != nil {} }
         #expect(try outcome(of: host, stall: 300) == .timedOut)
     }

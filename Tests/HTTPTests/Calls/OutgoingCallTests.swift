@@ -167,9 +167,9 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "yes", "ok") }
 
     // evhttp's client takes these bytes for the reply to the next request.
     @Test func `what follows a reply is never taken for the next one`() throws {
-        let stray = "HTTP/1.1 200 OK\r\nX-Test: no\r\nContent-Length: 3\r\n\r\nbad"
+        let surplus = "HTTP/1.1 200 OK\r\nX-Test: no\r\nContent-Length: 3\r\n\r\nbad"
         let host = ScriptedHost { socket, _ in
-            while socket.receiveRequest() != nil { socket.send(ok + stray) }
+            while socket.receiveRequest() != nil { socket.send(ok + surplus) }
         }
         let server = try TestServer()
         for id: UInt64 in 1...3 {

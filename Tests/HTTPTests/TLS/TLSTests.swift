@@ -27,7 +27,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         return socket
     }
 
-    @Test func `new authorities do not get the idle connections of freed ones`() throws {
+    @Test func `new CAs do not get the idle connections of freed ones`() throws {
         let addresses = try (0..<10).map { _ in
             var call = TestCall(
                 id: 1, host: "h", port: 1, method: .get, target: "/", timeoutMilliseconds: 1,
@@ -274,7 +274,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
     }
 
     /// Defect: a client that kept its connection busy was served for ever.
-    @Test func `a client loses its connection when its authority is removed`() throws {
+    @Test func `a client loses its connection when its CA is removed`() throws {
         let folder = try TemporaryFolder()
         func path(_ name: String) -> String { folder.path(of: name) }
         for name in ["node", "client"] {

@@ -9,7 +9,7 @@ import Testing
 @testable import DiscoveryShared
 
 @Suite struct ConfigurationTests {
-    @Test func `the file of a Go node starts a node unchanged`() throws {
+    @Test func `the file of a bilibili node starts a node unchanged`() throws {
         let path = Self.root + "/Tests/ServerTests/Fixtures/go-node.toml"
         let loaded = try Configuration.load(
             file: ConfigurationFile(path: path), flags: ConfigurationFlags(),

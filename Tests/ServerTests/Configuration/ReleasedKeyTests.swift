@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test func `every key of Go nodes that a release accepted is accepted`() throws {
+    @Test func `every key of bilibili nodes that a release accepted is accepted`() throws {
         for key in try Released.lines("ignored-keys.txt") {
             #expect(try load("\(key) = 1", key: key).ignoredKeys == [key])
         }

@@ -60,7 +60,7 @@ import Testing
         ("/discovery%2Frenew", .renew), ("/%64iscovery/poll", .poll), ("discovery/poll", .poll),
         ("/../../discovery/poll", .poll),
     ])
-    func `a path is cleaned as a Go node cleans it`(path: String, route: Route) {
+    func `a path is cleaned as a bilibili node cleans it`(path: String, route: Route) {
         #expect(find(path) == route.name)
     }
 

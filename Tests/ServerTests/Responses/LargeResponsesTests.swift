@@ -118,7 +118,7 @@ import Testing
         #expect(written().count == LargeResponses.catalogJobsMax / 2)
     }
 
-    /// Defect: `set` and `fetch/all` in turn filled a gigabyte in 15 s.
+    /// Defect: updates and `fetch/all` in turn filled a gigabyte in 15 s.
     @Test func `an old copy of the registry is freed while jobs still wait`() {
         weak var oldest: RegistryView?
         for number in 0..<2 {

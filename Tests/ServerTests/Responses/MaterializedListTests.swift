@@ -56,7 +56,7 @@ import Testing
         let caller = ConsulCaller(address: any(Self.hosts), query: Parameters(), rig.context)
         let known = rig.instances.isEmpty ? nil : any(rig.instances)
         let health = Health(
-            any([.warning, .critical]), reason: Reason(text: bytes("evidence \(random.next())")),
+            any([.warning, .critical]), reason: Reason(text: bytes("reason \(random.next())")),
             observer: [], since: 1)
         switch (random.next() % 16, known) {
         case (0..<4, let known?): try rig.cancel(known.key)

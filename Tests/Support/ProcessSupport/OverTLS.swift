@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A certificate that is its own authority, and its key, in files.
+/// A certificate that is its own CA, and its key, in files.
 struct TestCertificate {
     let folder: TemporaryFolder
     var chain: String { folder.path(of: "chain") }

@@ -30,7 +30,7 @@ package struct ManualPage: Sendable {
         text.replacing(/```.*?```/.dotMatchesNewlines(), with: "").codeSpans
     }
 
-    /// The cells of each table row below a heading, without the tables' heads. Nil: the whole page.
+    /// The cells of each table row below a heading, without the header rows. Nil: the whole page.
     package func rows(under heading: String? = nil) throws -> [[String]] {
         var lines = text.split(separator: "\n")[...]
         if let heading {

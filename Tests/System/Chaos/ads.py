@@ -96,7 +96,7 @@ class StreamReader:
             responses.put(None)
 
     def record(self, responses: queue.Queue[bytes | None]) -> None:
-        """Silence confirms the last list, so a node that fails to send a change is found out."""
+        """An idle stream confirms the last list, so a node that omits a change is found out."""
         addresses = None
         while not self.clock.ended.is_set():
             begin = self.clock.now()

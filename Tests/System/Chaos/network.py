@@ -71,7 +71,7 @@ class Network:
             checked(LIBC.setns(self.router, NEW_NETWORK))
 
     def drop_abandoned_requests(self, host: str) -> None:
-        """Else TCP would deliver a request after the healing, long after its client gave up."""
+        """Else TCP would deliver a request after the partition, long after its client gave up."""
         with self.on(host):
             Path("/proc/sys/net/ipv4/tcp_orphan_retries").write_text("1")
 

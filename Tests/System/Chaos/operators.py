@@ -1,4 +1,4 @@
-"""Operators who give traffic orders, each at the next node that takes it."""
+"""Operators who set traffic rules, each at the next node that takes it."""
 import itertools
 import json
 import threading

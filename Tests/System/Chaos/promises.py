@@ -164,7 +164,7 @@ class Promises:
         yield demand(Guarantee.ORDERS, self.ordered_out(), False, "is listed against an order")
 
     def kept(self, node: str) -> Spans:
-        """From a healing on, if the node listed the instance and had no reason to drop it."""
+        """After a partition, if the node listed the instance and had no reason to drop it."""
         life = self.life
         # A node that could call none of the zone had no time-out to conclude anything from. But a
         # lease runs out there too, and no node can know that the network healed a moment before.

@@ -83,7 +83,7 @@ class Judges(unittest.TestCase):
         failure = Fault(10, 20, Effect.FAILURE, "web", state=State.ERRORS)
         self.assertEqual(broken(history_of(failure), missing(12, 60)), set())
 
-    def test_only_a_node_that_was_about_to_may_drop_after_the_healing(self) -> None:
+    def test_only_a_node_that_was_about_to_may_drop_after_the_partition(self) -> None:
         self.assertEqual(broken(history_of(ALONE), missing(36, 37, "a1")), set())
         self.assertEqual(broken(history_of(ALONE), missing(36, 37, "a2")), {Guarantee.HEALING})
 
@@ -95,7 +95,7 @@ class Judges(unittest.TestCase):
             self.assertEqual(broken(history, missing(27, 28, "b1")), expected)
             self.assertEqual(broken(history, missing(27, 28, "b2")), {Guarantee.HEALING})
 
-    def test_a_healing_lets_no_failing_instance_in(self) -> None:
+    def test_the_end_of_a_partition_lets_no_failing_instance_in(self) -> None:
         self.assertEqual(
             broken(history_of(ALONE, ERRORS), lambda _, t: PORT if t < 12 or t == 36 else None),
             {Guarantee.HEALING})
@@ -192,21 +192,21 @@ class Judges(unittest.TestCase):
         history.faults.append(Fault(26, 30, Effect.KILL, "a1"))
         self.assertEqual(broken(history, missing(0, 0)), set())
 
-    def test_an_order_holds_until_its_end(self) -> None:
+    def test_an_operator_action_holds_until_its_end(self) -> None:
         history = history_of(ALONE, Fault(25, 50, Effect.HOLD, "web"))
         history.orders = [Order("web", "a1", True, 25, 25.1), Order("web", "a2", False, 50, 50.1)]
         self.assertEqual(broken(history, missing(40, 52)), set())
         self.assertEqual(broken(history, missing(25, 45)), {Guarantee.ORDERS})
         self.assertEqual(broken(history, missing(25, 60)), {Guarantee.NO_LOSS})
 
-    def test_a_traffic_order_and_its_end_reach_every_node(self) -> None:
+    def test_a_traffic_rule_and_its_end_reach_every_node(self) -> None:
         history = turned([Turn(True, 2, "a2", 2.1), Turn(False, 25, "a1", 27)], ALONE)
         self.assertEqual(misled(history, lambda _, time: 9 < time < 42), set())
         self.assertEqual(misled(history, lambda _, time: 12 < time < 25), set(NODES))
         self.assertEqual(misled(history, lambda node, time: time < 25 or node == "b1"), {"b1"})
         self.assertEqual(misled(history, lambda _, time: time < 25 or time == 55), set(NODES))
 
-    def test_a_traffic_order_outlasts_a_partition_and_a_restart(self) -> None:
+    def test_a_traffic_rule_outlasts_a_partition_and_a_restart(self) -> None:
         def lost(node: str, time: float) -> bool:
             return node != "a1" or not 26 <= time < 36
 
@@ -215,7 +215,7 @@ class Judges(unittest.TestCase):
         history.faults.append(Fault(1, 24, Effect.FULL_DISK, "a1"))
         self.assertEqual(misled(history, lost), set())
 
-    def test_a_traffic_order_without_a_reply_leaves_the_shares_open(self) -> None:
+    def test_a_traffic_rule_without_a_reply_leaves_the_shares_open(self) -> None:
         history = turned([Turn(True, 2, "a2", 2.1), Turn(False, 25)])
         self.assertEqual(misled(history, lambda node, time: time < 25 or node == "b1"), set())
 

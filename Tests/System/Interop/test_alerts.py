@@ -29,7 +29,7 @@ def test_an_alert_after_a_quarter_of_an_hour(tmp_path, alert, series, values, fi
 
 
 @pytest.mark.parametrize("spared, refused", [(0, 0), (3, 0), (0, 3)])
-def test_spared_or_refused_pods_make_an_import_incomplete(tmp_path, spared, refused):
+def test_exempt_or_refused_pods_make_an_import_incomplete(tmp_path, spared, refused):
     judge(tmp_path, "DiscoveryImportIncomplete", {
         'discovery_import_pods_spared{source="a"}': f"{spared}+0x20",
         'discovery_import_pods_refused{source="a"}': f"{refused}+0x20"}, spared + refused > 0)
@@ -42,7 +42,7 @@ def test_kept_copies_make_a_mirror_incomplete(tmp_path, kept):
         'discovery_import_instances_refused{source="a"}': "0+0x20"}, kept > 0)
 
 
-def test_pods_that_are_spared_on_one_side_of_a_partition_raise_the_alert(tmp_path):
+def test_pods_that_are_exempt_on_one_side_of_a_partition_raise_the_alert(tmp_path):
     judge(tmp_path, "DiscoveryImportIncomplete", {
         'discovery_import_pods_spared{source="a"}': " ".join(["3 0"] * 10),
         'discovery_import_pods_refused{source="a"}': "0+0x20"}, True)

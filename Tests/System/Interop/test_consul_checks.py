@@ -212,7 +212,7 @@ def test_the_options_of_later_releases(agent, certificates):
 
 
 def test_names_in_redirects(programs, tmp_path, dns):
-    """Only a node: Consul knows no silence, and no check that it cannot make."""
+    """Only a node: to Consul, a time-out or a check that it cannot make is a failure."""
     host = Host(programs, tmp_path)
     node = Node(host, tmp_path, {}, host.address)
     pages = {"/up": 200}

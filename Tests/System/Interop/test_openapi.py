@@ -155,7 +155,7 @@ def test_what_is_missing_unchanged_drained_or_critical(api):
 
 
 @pytest.mark.parametrize("media_type", [FORM, "application/json"])
-def test_orders_of_every_kind(api, media_type):
+def test_rules_of_every_kind(api, media_type):
     for zone in ["sh001", "sh002"]:
         api.call("register", 0, {**INSTANCE, "zone": zone})
     terms = {"seconds": 60, "reason": "test"}

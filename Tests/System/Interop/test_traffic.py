@@ -93,7 +93,7 @@ def grpc(programs, folder, node, dns):
 
 @pytest.mark.parametrize("client", [
     go_sdk, pytest.param(envoy, marks=needs("envoy")), haproxy_by_dns, haproxy_by_watch, grpc])
-def test_requests_follow_each_kind_of_order(client, programs, tmp_path):
+def test_requests_follow_each_kind_of_rule(client, programs, tmp_path):
     dns = free_port()
     node = start_node(programs, tmp_path, f"""
         envoy.enabled = true

@@ -190,7 +190,7 @@ struct RandomValues {
         }
     }
 
-    /// What a Go node is sent.
+    /// What a bilibili node is sent.
     mutating func write() -> BilibiliWrite {
         let action: BilibiliWrite.Action =
             switch Int.random(in: 0..<3, using: &random) {

@@ -10,7 +10,7 @@ import Testing
         return text(out)
     }
 
-    /// As Go's `encoding/json` of a Go node's time writes them.
+    /// As Go's `encoding/json` of a bilibili node's time writes them.
     @Test(arguments: [
         ("", ""), ("plain /'~", "plain /'~"), ("\"", "\\\""), ("\\", "\\\\"),
         ("<>&", #"\u003c\u003e\u0026"#),
@@ -21,7 +21,7 @@ import Testing
         ("a\u{2028}b<", #"a\u2028b\u003c"#), ("€\u{2028}", "€\\u2028"),
         ("<<<", #"\u003c\u003c\u003c"#),
     ])
-    func `strings are escaped as a Go node escapes them`(value: String, escaped: String) {
+    func `strings are escaped as a bilibili node escapes them`(value: String, escaped: String) {
         #expect(quoted(value) == "\"\(escaped)\"")
     }
 

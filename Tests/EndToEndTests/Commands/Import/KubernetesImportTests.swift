@@ -68,7 +68,8 @@ extension SideBySideTests {
             #expect(importer.waitForEnd(within: 10) != .none)
         }
 
-        @Test func `pods stand beside other instances, follow their slices, and obey orders`()
+        @Test
+        func `pods stand beside other instances, follow their slices, and obey operators`()
             throws
         {
             let node = try NodeProcess()
@@ -202,7 +203,7 @@ extension SideBySideTests {
             stop(importer)
         }
 
-        @Test func `a prune reaches each side of a partition, and fails if it misses a node`()
+        @Test func `a prune reaches each side of a partition, and fails if it cannot reach a node`()
             throws
         {
             let nodes = [try NodeProcess(), try NodeProcess()]

@@ -73,7 +73,7 @@ extension SideBySideTests {
             #expect(follower.errors.text.contains("events may be missing"))
         }
 
-        @Test func `a long history comes whole`() throws {
+        @Test func `a long event history comes whole`() throws {
             let node = try NodeProcess()
             let client = try node.connect()
             for first in stride(from: 0, to: 2_000, by: 20) {

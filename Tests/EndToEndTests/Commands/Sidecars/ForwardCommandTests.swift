@@ -41,7 +41,7 @@ extension SideBySideTests {
             #expect(node.requests.first?.head.contains("Accept-Encoding: gzip") == true)
         }
 
-        /// -504 and -509 are a Go node's time-out and rate limit.
+        /// -504 and -509 are a bilibili node's time-out and rate limit.
         @Test(arguments: [-503, -504, -509, -400])
         func `commands and the forwarder leave a node for the same codes`(code: Int) throws {
             let refusing = try BilibiliPeer(headers: ["Kratos-Status-Code: \(code)"])

@@ -183,7 +183,7 @@ extension SideBySideTests {
         }
 
         /// Which has no `balance`, and writes null for no metadata.
-        @Test func `a Go node is watched like one of ours`() throws {
+        @Test func `a bilibili node is watched like one of ours`() throws {
             let node = try BilibiliPeer()
             let list = #"""
                 {"code":0,"data":{"demo.app":{"instances":{"sh001":[{"env":"dev","zone":"sh001",\#

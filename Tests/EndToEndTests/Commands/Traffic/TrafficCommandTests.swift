@@ -18,7 +18,9 @@ extension SideBySideTests {
             #expect(try node.register("c", [("appid", "lonely")]).code == 0)
         }
 
-        @Test func `an order at one node is in force at all, and the commands name it`() throws {
+        @Test func `a traffic rule at one node is in force at all, and the commands name it`()
+            throws
+        {
             let group = try NodeGroup(["sh001", "sh001", "sh002"])
             try group.waitUntilMet()
             try fill(group[0])
@@ -62,7 +64,7 @@ extension SideBySideTests {
             try run("schedule list", group[1], code: 1)
         }
 
-        @Test func `orders outlive a kill, are in a backup, and are left out for release 1_0`()
+        @Test func `rules outlive a kill, are in a backup, and are left out for release 1_0`()
             throws
         {
             let folder = try TemporaryFolder()

@@ -138,7 +138,7 @@ extension SideBySideTests {
             #expect(try weights() == [[65_535, 2], [1, 1], [1, 1]])
         }
 
-        @Test func `reports and maintenance outlast a register, and a TTL runs out`() throws {
+        @Test func `reports and maintenance outlast a registration, and a TTL runs out`() throws {
             let body =
                 #"{"Name":"web","Port":1,"Checks":[{"TTL":"1h","Status":"passing"},"#
                 + #"{"TTL":"1h","CheckID":"b"}]}"#

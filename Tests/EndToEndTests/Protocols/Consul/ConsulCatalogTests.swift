@@ -186,7 +186,7 @@ extension SideBySideTests {
             (#"{"Name":"a","Connect":{"SidecarService":{}}}"#, 500, "Connect is not supported"),
             (#"{"Name":"a","Check":{"TCP":"192.0.2.1:1","Interval":"1s"}}"#, 500, "checks.allow"),
         ])
-        func `the log says where a register is wrong, and Spring gets a 5xx where Consul takes it`(
+        func `the log names a wrong field, and Spring gets a 5xx where Consul takes it`(
             body: String, status: Int, cause: String
         ) throws {
             let node = try NodeProcess(Self.settings)
@@ -194,7 +194,7 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.replacing("\\", with: "").contains(cause) })
         }
 
-        @Test func `a misspelt parameter of a native register is logged too`() throws {
+        @Test func `a misspelt parameter of a native registration is logged too`() throws {
             let node = try NodeProcess(Self.settings)
             #expect(
                 try node.post("/discovery/register", Form.register("a") + "&colour=red").code == 0)

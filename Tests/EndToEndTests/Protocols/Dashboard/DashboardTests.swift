@@ -65,7 +65,7 @@ extension SideBySideTests {
             #expect(try browser.takeLog() == [])
         }
 
-        @Test func `a crashed instance is shown with the evidence`() throws {
+        @Test func `a crashed instance is shown with the failure`() throws {
             let node = try NodeProcess()
             let provider = try ProviderProcess("h1", at: node)
             let browser = try Browser()
@@ -74,8 +74,8 @@ extension SideBySideTests {
             #expect(try eventually { try browser.text.contains("1 problem") })
             #expect(try browser.text.contains("dev/demo.app has no serving instance"))
             try browser.open(address(node, "apps/demo.app?open=sh001+h1"))
-            let evidence = "port \(provider.process.port) refuses connections, seen by 127.0.0.1:"
-            #expect(try eventually { try browser.text.contains(evidence) })
+            let failure = "port \(provider.process.port) refuses connections, seen by 127.0.0.1:"
+            #expect(try eventually { try browser.text.contains(failure) })
             #expect(try browser.takeLog() == [])
         }
 

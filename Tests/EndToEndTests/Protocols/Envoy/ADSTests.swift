@@ -306,7 +306,7 @@ extension SideBySideTests {
             guard case .status(7, _)? = ads.event else { throw Failure("the stream goes on") }
         }
 
-        @Test func `a hidden app stays hidden, and costs the others nothing`() throws {
+        @Test func `a denied app is never sent, and costs the others nothing`() throws {
             let rights = "read = [\"dev/demo.*\"]\n[others]\nwrite = [\"dev/open\"]\n"
             let guarded = try GuardedNode(rights: rights, more: on)
             let node = guarded.node

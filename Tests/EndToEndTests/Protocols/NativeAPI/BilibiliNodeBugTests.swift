@@ -4,7 +4,7 @@ import Testing
 @testable import ProcessSupport
 
 extension EndToEndTests.OneNode {
-    /// What a Go node was observed to get wrong on its own, and this one must not.
+    /// What a bilibili node was observed to get wrong on its own, and this one must not.
     @Suite(.alsoThroughForwarder) struct BilibiliNodeBugTests {
         let node: NodeProcess
 
@@ -108,7 +108,7 @@ extension EndToEndTests.OneNode {
             #expect(took < 0.5)
         }
 
-        @Test func `the last cancel wakes who waits`() throws {
+        @Test func `the last deregistration wakes who waits`() throws {
             #expect(try node.register("a").code == 0)
             let client = try poll("demo.app", try latest())
             #expect(try node.post("/discovery/cancel", Form.key("a")).code == 0)
@@ -139,7 +139,7 @@ extension EndToEndTests.OneNode {
             #expect(waiting.isSilent(for: 0.05))
         }
 
-        @Test func `a client's register always takes effect`() throws {
+        @Test func `a client's registration always takes effect`() throws {
             let ahead = [
                 ("replication", "true"),
                 ("dirty_timestamp", "\(try latestWall() + 3_600_000_000_000)"),
@@ -155,12 +155,14 @@ extension EndToEndTests.OneNode {
         /// A timestamp of the node's clock.
         private func latestWall() throws -> Int { try latest("infra.discovery") }
 
-        @Test func `a late cancel of a node does not remove what was registered after it`() throws {
+        @Test func `a late deregistration of a node does not remove what was registered after it`()
+            throws
+        {
             #expect(try node.register("a").code == 0)
             let stale = [("replication", "true"), ("from_zone", "true"), ("dirty_timestamp", "1")]
             #expect(try node.post("/discovery/cancel", Form.key("a", stale)).code == 0)
             #expect(try node.post("/discovery/renew", Form.key("a")).code == 0)
-            // A Go node sends no version: that one counts.
+            // A bilibili node sends no version: that one counts.
             let plain = [("replication", "true"), ("from_zone", "true"), ("latest_timestamp", "0")]
             #expect(try node.post("/discovery/cancel", Form.key("a", plain)).code == 0)
             #expect(try node.post("/discovery/renew", Form.key("a")).code == -404)

@@ -30,7 +30,9 @@ extension EndToEndTests.UnderLoad {
         }
 
         @Test(arguments: [1, 2])
-        func `two thousand polls are woken by one register with equal bytes`(_ loops: Int) throws {
+        func `two thousand polls are woken by one registration with equal bytes`(_ loops: Int)
+            throws
+        {
             OpenFiles.raiseLimit()
             let node = try NodeProcess(loops: loops)
             #expect(try node.register("a").code == 0)

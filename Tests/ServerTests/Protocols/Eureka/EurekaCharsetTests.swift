@@ -19,7 +19,7 @@ import Testing
         #expect(try text("{é", [], type: latin) == "{é" && text("{", [0xE9], type: latin) == "{é")
     }
 
-    @Test func `a wrong label and stray bytes in JSON are only mistakes`() throws {
+    @Test func `a wrong label and invalid bytes in JSON are only mistakes`() throws {
         let xml = try BodyText.lenientUTF8(Array("<é".utf8), contentType: "a;charset=us-ascii")
         #expect(xml.text == Array("<é".utf8) && xml.mistake != nil)
         let json = try BodyText.lenientUTF8([0x7B, 0xE9], contentType: "")

@@ -216,7 +216,7 @@ extension SmokeTests {
             }
         }
 
-        @Test func `a node that is not ready fails, and hidden apps do not exist`() throws {
+        @Test func `a node that is not ready fails, and denied apps do not exist`() throws {
             let starting = try NodeProcess("enableprotect = true\n" + NodeProcess.foreignProtocols)
             #expect(try DNSClient(starting).ask(Self.name).code == 2)
             #expect(try starting.get("/eureka/apps").status == 503)

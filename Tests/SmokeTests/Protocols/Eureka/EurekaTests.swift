@@ -265,7 +265,7 @@ extension SmokeTests {
             ("127.0.0.2", "127.0.0.1", "tcp interval=1h", "tcp://127.0.0.1:1 interval=1h"),
             ("127.0.0.1", "127.0.0.2", "/x", "/x"),
         ])
-        func `a check stays on ipAddr, unless the register comes from hostName`(
+        func `a check stays on ipAddr, unless the registration comes from hostName`(
             name: String, address: String, check: String, held: String
         ) throws {
             let node = try NodeProcess(NodeProcess.foreignProtocols + NodeProcess.allowsLoopback)

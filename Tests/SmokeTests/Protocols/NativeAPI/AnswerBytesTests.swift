@@ -3,7 +3,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SmokeTests {
-    /// Whole answers, byte for byte: clients were written against those of Go nodes.
+    /// Whole answers, byte for byte: clients were written against those of bilibili nodes.
     @Suite(.serialized, .alsoOverTLS) struct AnswerBytesTests {
         let node: NodeProcess
 
@@ -120,7 +120,7 @@ extension SmokeTests {
             try expect(
                 node.get("/discovery/fetch/all"), code: "0",
                 all + #"{"demo.app":[\#(c),\#(a),\#(b)],"infra.discovery":[\#(own)]}}"#)
-            // The one answer with more headers than a Go node's: how nodes know each other.
+            // The one answer with more headers than a bilibili node's: how nodes know each other.
             var nodes = try node.get("/discovery/nodes")
             let mark = try #require(
                 nodes.head.firstMatch(
@@ -170,7 +170,7 @@ extension SmokeTests {
                 code: "-304", #"{"code":-304,"message":"-304","ttl":1}"#)
         }
 
-        @Test func `what cannot be read is -400 without a code in the head`() throws {
+        @Test func `what cannot be read is -400 without a code in the headers`() throws {
             try expect(
                 node.post("/discovery/renew", "env=dev"), code: nil,
                 #"{"code":-400,"message":"zone is required; most clients take it from the "#

@@ -4,7 +4,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SmokeTests {
-    /// What the registry is for, from the first register to the last instance gone.
+    /// What the registry is for, from the first registration to the last instance gone.
     @Suite(.serialized, .alsoOverTLS) struct MainJobTests {
         let node: NodeProcess
 
@@ -21,7 +21,7 @@ extension SmokeTests {
 
             try consumer.hang()
             #expect(try node.post("/discovery/renew", Form.key("a")).code == 0)
-            // An identical register is no news either.
+            // An identical registration is no news either.
             #expect(try node.register("b").code == 0)
             #expect(consumer.client.isSilent(for: 0.05))
             let form = Form.key("b", [("status", "2")])

@@ -51,7 +51,7 @@ import Testing
             body: "addrs=http%3A%2F%2Fa%3A1%2Cgrpc%3A%2F%2Fb%3A2&appid=a.b&env=dev&hostname=h1"
                 + "&metadata=%7B%7D&region=sh&status=1&zone=sh001", release: "", metadata: []),
         Register(
-            testDescription: "a Go node: addrs joined, metadata null, versions",
+            testDescription: "a bilibili node: addrs joined, metadata null, versions",
             body: "addrs=http%3A%2F%2Fa%3A1%2Cgrpc%3A%2F%2Fb%3A2&appid=a.b&dirty_timestamp=17"
                 + "&env=dev&from_zone=true&hostname=h1&latest_timestamp=18&metadata=null"
                 + "&reg_timestamp=19&region=sh&replication=true&status=1&version=1&zone=sh001",
@@ -111,7 +111,7 @@ import Testing
         #expect(reading.format.shape == .byZone)
     }
 
-    @Test func `a Go node renews and cancels with flags and versions`() throws {
+    @Test func `a bilibili node renews and cancels with flags and versions`() throws {
         let form = "appid=a.b&dirty_timestamp=17&env=dev&from_zone=true&hostname=h1&region=sh"
         let renewal = try #require(
             try read(.plain(.renew, form + "&replication=true&zone=z")).renewal)
@@ -182,7 +182,7 @@ import Testing
         #expect(reading.format.shape == .byZone)
     }
 
-    @Test func `SDKs set one host, Go nodes set several`() throws {
+    @Test func `SDKs set one host, bilibili nodes set several`() throws {
         let one = try #require(
             try read(
                 .plain(.set, "appid=a&env=dev&hostname=h1&region=sh&status=1&version=1&zone=z")

@@ -37,7 +37,7 @@ func formPairs(_ form: [UInt8], limits: WireLimits = WireLimits()) throws(Reject
         #expect(try formPairs(bytes(form)).map { text($0) } == pairs)
     }
 
-    /// Go drops these pairs, and a Go node then misses a parameter.
+    /// Go drops these pairs, and a bilibili node then misses a parameter.
     @Test(arguments: [
         ("zone=%zz&env=b", ["zone=%zz", "env=b"]),
         ("zone=%&env=b", ["zone=%", "env=b"]),

@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test(arguments: ["0", "3", "9", "-1", "4294967297", "18446744073709551616"])
-    func `a register takes status 1 and 2 only`(status: String) throws {
+    func `a registration takes status 1 and 2 only`(status: String) throws {
         let form = Self.key + "&addrs=x&status=" + status
         let message = try #require(refusal(.plain(.register, form)))
         #expect(

@@ -48,7 +48,7 @@ import Testing
         #expect(refusal(request)?.hasSuffix(end) == true)
     }
 
-    @Test func `the register of a Go node has no slip`() {
+    @Test func `the registration of a bilibili node has no slip`() {
         let body = Array((Self.key + "&dirty_timestamp=1&reg_timestamp=1").utf8)
         #expect(TypingSlip.find(query: Span(), body: body.span, type: .form, WireLimits()) == nil)
     }

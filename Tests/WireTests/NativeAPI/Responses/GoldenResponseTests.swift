@@ -4,7 +4,7 @@ import Testing
 @testable import DiscoveryCore
 @testable import DiscoveryWire
 
-/// The bodies recorded from a Go node.
+/// The bodies recorded from a bilibili node.
 @Suite struct GoldenResponseTests {
     static let stamp = "1700000000123456789"
     static let instance = """

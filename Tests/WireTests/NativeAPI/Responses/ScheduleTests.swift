@@ -45,7 +45,7 @@ import Testing
         #expect(rules == ["sh001: sh001 3, sh002 1", "sh002: sh002 1"])
     }
 
-    @Test func `the form of an entry in the example file of Go nodes says the same`() throws {
+    @Test func `the form of an entry in the example file of bilibili nodes says the same`() throws {
         let other = try parse(
             """
             {"app_id": "a.b", "env": "dev", "remark": "sh001 is drained",

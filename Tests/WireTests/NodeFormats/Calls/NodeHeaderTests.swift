@@ -24,8 +24,8 @@ import Testing
         #expect(NodeHeader.read(bytes(value).span) == nil)
     }
 
-    /// A Go node is sent no drains.
-    @Test func `a node with another digit is not taken for a Go node`() {
+    /// A bilibili node is sent no drains.
+    @Test func `a node with another digit is not taken for a bilibili node`() {
         #expect(NodeHeader.read(bytes("2 0000000000c0ffee").span) == NodeID(0xC0FFEE))
     }
 

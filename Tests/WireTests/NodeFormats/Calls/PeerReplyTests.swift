@@ -5,12 +5,12 @@ import Testing
 @testable import DiscoveryCore
 @testable import DiscoveryWire
 
-/// Answers of other nodes: what Go nodes were recorded to answer, and what no node should.
+/// Answers of other nodes: what bilibili nodes were recorded to answer, and what no node should.
 @Suite struct PeerReplyTests {
     private static let stamp: WallTime = 1_700_000_000_123_456_789
     private static let second: TimeSpan = 1_000_000_000
 
-    /// As a Go node writes an instance.
+    /// As a bilibili node writes an instance.
     static func instance(
         addrs: String = #"["http://1.1.1.1:80","grpc://1.1.1.1:90"]"#,
         metadata: String = #"{"w":"10"}"#, status: String = "1", hostname: String = "h1",
@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test(arguments: [("1", Record.noHeartbeat), ("2", 7)])
-    func `the register of a withdrawn instance is no heartbeat`(renewed: String, age: TimeSpan)
+    func `the registration of a withdrawn instance is no heartbeat`(renewed: String, age: TimeSpan)
         throws
     {
         let text = Self.instance(metadata: #"{"discovery.drain":"17 1 1"}"#, renewed: renewed)
@@ -203,7 +203,7 @@ import Testing
         #expect(all(#"{"a.b":[\#(none)]}"#) == holdings([try record(metadata: [])]))
     }
 
-    @Test func `silence is counted from the other node's now, and is unknown if that was set back`()
+    @Test func `an age is counted by the peer's clock, and is unknown if the clock was set back`()
         throws
     {
         let table: [(String, WallTime, TimeSpan)] = [

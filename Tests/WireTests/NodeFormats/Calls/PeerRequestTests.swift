@@ -5,8 +5,8 @@ import Testing
 @testable import DiscoveryCore
 @testable import DiscoveryWire
 
-/// What this node sends to others: the bytes that Go nodes were recorded to send each other. Our
-/// own reader takes each for what it was.
+/// What this node sends to others: the bytes that bilibili nodes were recorded to send each other.
+/// Our own reader takes each for what it was.
 @Suite struct PeerRequestTests {
     private static let stamp: RecordVersion = 1_700_000_000_123_456_789
 
@@ -63,8 +63,10 @@ import Testing
                     contentType: "application/octet-stream", body: [1, 2, 0, 0, 0, 0, 0, 0, 0, 1]))
     }
 
-    /// As recorded but for the addresses, which a Go node joins by a comma and then takes for one.
-    @Test func `a register is sent as Go nodes send it, with its addresses apart`() throws {
+    /// As recorded but for the addresses, which a bilibili node joins by a comma and then takes for
+    /// one.
+    @Test func `a registration is sent as bilibili nodes send it, with its addresses apart`() throws
+    {
         #expect(
             form(try write(.register(state())), to: "/discovery/register")
                 == "addrs=http%3A%2F%2Fa%3A1&addrs=grpc%3A%2F%2Fb%3A2&appid=cap.a"
@@ -74,7 +76,7 @@ import Testing
                 + "&status=1&version=v1&zone=sh001")
     }
 
-    @Test func `a register says the instance's own region and status`() throws {
+    @Test func `a registration says the instance's own region and status`() throws {
         let far = try write(.register(state(region: "bj", status: .waiting)), isSameZone: false)
         let sent = form(far, to: "/discovery/register")
         #expect(sent.contains("&region=bj&replication=false&status=2&"))
@@ -85,7 +87,7 @@ import Testing
         #expect(sent.contains("&metadata=%7B%7D&"))
     }
 
-    @Test func `a renew is sent as Go nodes send it`() throws {
+    @Test func `a renewal is sent as bilibili nodes send it`() throws {
         #expect(
             form(try write(.renew), to: "/discovery/renew")
                 == "appid=cap.a&dirty_timestamp=1700000000123456789&env=dev&from_zone=true"
@@ -93,7 +95,7 @@ import Testing
     }
 
     /// `dirty_timestamp` is the addition.
-    @Test func `a cancel is sent as Go nodes send it, with its version`() throws {
+    @Test func `a deregistration is sent as bilibili nodes send it, with its version`() throws {
         #expect(
             form(try write(.cancel, isSameZone: false), to: "/discovery/cancel")
                 == "appid=cap.a&dirty_timestamp=1700000000123456789&env=dev&from_zone=true"

@@ -4,7 +4,7 @@ import Testing
 
 @testable import DiscoveryWire
 
-/// Version 2 carries verdicts and their events. Release 1.0 would refuse a whole message for one.
+/// Version 2 carries crash reports and their events. Release 1.0 would refuse the whole message.
 @Suite struct CrashReportCodingTests {
     private let cancel: Record
     private let crashReport: Record
@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test(arguments: ExchangeVersion.allCases)
-    func `only version 2 has a verdict`(version: ExchangeVersion) throws {
+    func `only version 2 has a crash report`(version: ExchangeVersion) throws {
         var (changes, bytes) = (Changes(isSameZone: true), [UInt8]())
         changes.records = [crashReport, cancel]
         ExchangeWriter.append(.changes(changes), in: version, to: &bytes)
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: [StoreFormat.v1, .v2])
-    func `only format 2 has the results of checks, sources and lasting cancels`(format: StoreFormat)
+    func `only format 2 has check results, sources and lasting tombstones`(format: StoreFormat)
         throws
     {
         let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
@@ -78,7 +78,7 @@ import Testing
         #expect(try StoredRecord.record(bytes + fields, in: .v2, WireLimits()) == record)
     }
 
-    @Test func `a file with a verdict is refused`() {
+    @Test func `a file with a crash report is refused`() {
         let bytes = StoredRecord.bytes(of: crashReport, in: .v2)
         #expect(throws: Rejection.self) { try StoredRecord.record(bytes, in: .v2, WireLimits()) }
     }

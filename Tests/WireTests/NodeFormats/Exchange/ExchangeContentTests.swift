@@ -19,7 +19,7 @@ import Testing
             + bytes + content
     }
 
-    /// Whether the content is taken, between two cancels that always are.
+    /// Whether the content is taken, between two tombstones that always are.
     private func isTaken(_ content: [UInt8]) throws -> Bool {
         let cancel = Bytes.hex(Bytes.key, Bytes.int(8), Bytes.int(0), "00 00")
         let bytes =
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test(arguments: [21, 0xFFFF_FFFF])
-    func `a content is no longer than the exchange`(length: Int) {
+    func `a content is no longer than its message`(length: Int) {
         let bytes =
             Bytes.hex("01 01 00 00000000 00000001")
             + record(content: Bytes.hex(Bytes.content), length: length)
@@ -83,7 +83,7 @@ import Testing
         return try #require(content).packed
     }
 
-    @Test func `a content is held to the limits of a register`() throws {
+    @Test func `a content is held to the limits of a registration`() throws {
         #expect(try isTaken(packed(region: 1024, version: 1024)))
         #expect(try isTaken(packed(addrs: 64, address: 1024)))
         #expect(try isTaken(packed(entries: 513, value: 280)))
@@ -95,7 +95,7 @@ import Testing
         #expect(try !isTaken(packed(entries: 9, value: 60_000)))
     }
 
-    @Test func `what a register may bring, an exchange may carry`() throws {
+    @Test func `what a registration may bring, a replication message may carry`() throws {
         let numbers = (0..<512).map { "\"k\($0)\":1e99" }.joined(separator: ",")
         let form = "zone=z&env=e&appid=a&hostname=h&addrs=x&status=1&color=red"
         let request = Request.plain(.register, form + "&metadata={\(numbers)}")

@@ -108,7 +108,7 @@ import Testing
         "00 0161 017a 0168", "03646576 0161 017a 017f", "03646576 0161 017a 0100",
         "03646576 0161 017a 01c3", "03646576 01ff 017a 0168", "03646576 0161 03eda080 0168",
     ])
-    func `names are held to the rules of a register`(key: String) {
+    func `names are held to the rules of a registration`(key: String) {
         // Long enough for each of the lists.
         let rest = Bytes.int(5) + Bytes.int(9) + "00000000"
         let questions = [
@@ -152,7 +152,7 @@ import Testing
             refusal(short) == "the replication message ends too early, after \(short.count) bytes")
     }
 
-    @Test func `a record is an instance, a cancel, an eviction or a drain`() {
+    @Test func `a record is an instance, a deregistration, an eviction or a drain`() {
         #expect(refusal(cancel(origin: "00", kind: "03")) == nil)
         #expect(
             refusal(cancel(origin: "00", kind: "04"))

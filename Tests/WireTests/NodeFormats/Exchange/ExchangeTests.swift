@@ -188,8 +188,8 @@ import Testing
         }
     }
 
-    /// A Go node whose clock was set back cannot tell how long an instance is silent.
-    @Test func `a silence that is not known is sent as none`() throws {
+    /// A bilibili node whose clock was set back cannot tell the age of a heartbeat.
+    @Test func `an age that is not known is sent as none`() throws {
         var record = try Self.held()
         record.age = -5
         var changes = Changes(isSameZone: true)

@@ -18,7 +18,7 @@ import Testing
         return bytes
     }
 
-    @Test func `inquiries have the bytes of the manual`() throws {
+    @Test func `requests have the bytes of the manual`() throws {
         var checkRequest = IndirectCheckRequest(key: key, signature: 7)
         (checkRequest.ageMax, checkRequest.isSuspected, checkRequest.hasNews) = (0, true, true)
         let fields: [UInt8] = [0x11, 7, 0, 0, 0, 0, 0, 0, 0, 0x18, 0, 0x20, 1, 0x28, 1]
@@ -36,7 +36,7 @@ import Testing
         #expect(try ExchangeReader.exchange(written.span) == .changes(Changes(isSameZone: true)))
     }
 
-    @Test func `testimonies have the bytes of the manual, and an unknown finding says nothing`()
+    @Test func `responses have the bytes of the manual, and an unknown status says nothing`()
         throws
     {
         var response = IndirectCheckResponse(
@@ -50,7 +50,7 @@ import Testing
         #expect(try ExchangeReader.reply(written.span) == .checkResponses([response]))
     }
 
-    @Test func `a testimony says that its time-out came during a mass time-out`() throws {
+    @Test func `a response says that its time-out came during a mass time-out`() throws {
         var response = IndirectCheckResponse(statuses: [.timedOut])
         response.isOfMassTimeout = true
         var written: [UInt8] = []
@@ -78,7 +78,7 @@ import Testing
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }
 
-    @Test func `the store keeps silence, amendments and the instance of an eviction`() throws {
+    @Test func `the store keeps ages, amendments and the instance of an eviction`() throws {
         let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
         var state = Record.State(
             content: try #require(content), status: .up, registered: 1, upSince: 2)
@@ -94,7 +94,9 @@ import Testing
         }
     }
 
-    @Test func `a record has its orders, and the heartbeat and state of each check`() throws {
+    @Test func `a record has its operator actions, and the heartbeat and state of each check`()
+        throws
+    {
         let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
         var state = Record.State(
             content: try #require(content), status: .waiting, registered: 1, upSince: 2)

@@ -5,7 +5,7 @@ import Testing
 @testable import DiscoveryCore
 @testable import DiscoveryWire
 
-/// The bytes of exchange version 2, and what this release makes of those of a later one.
+/// The bytes of protocol version 2, and what this release makes of those of a later one.
 @Suite struct Version2Tests {
     private typealias Bytes = ExchangeTests
     private static let key = InstanceKey(packed: Bytes.hex(Bytes.key))

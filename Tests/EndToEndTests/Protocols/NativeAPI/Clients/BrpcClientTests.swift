@@ -32,7 +32,7 @@ extension SideBySideTests {
         }
 
         @Test(arguments: [registration, registration.replacing("&addrs=http", with: ",http")])
-        func `an unescaped register is understood`(_ body: String) throws {
+        func `an unescaped registration is understood`(_ body: String) throws {
             let node = try NodeProcess()
             #expect(try post(node, "register", body).code == 0)
             let instance = try post(node, "renew", Self.key).json["data"]
@@ -44,7 +44,8 @@ extension SideBySideTests {
             #expect(try instance["metadata"]["sign"].string == "100%")
         }
 
-        @Test func `after three renewals of nobody one register makes the next succeed`() throws {
+        @Test func `after three renewals of nobody one registration makes the next succeed`() throws
+        {
             let node = try NodeProcess()
             for _ in 0..<3 { #expect(try post(node, "renew", Self.key).code == -404) }
             #expect(try post(node, "register", Self.registration).code == 0)
@@ -53,7 +54,7 @@ extension SideBySideTests {
             #expect(try post(node, "cancel", Self.key).code == 0)
         }
 
-        @Test func `fetchs has the map of Go nodes, and the array where it is asked for`()
+        @Test func `fetchs has the map of bilibili nodes, and the array where it is asked for`()
             throws
         {
             let node = try NodeProcess()

@@ -85,7 +85,7 @@ extension EndToEndTests.OneNode {
             #expect(try Self.decode(client.reply()).code == -304)
         }
 
-        @Test func `an instance lives from register to cancel`() throws {
+        @Test func `an instance lives from registration to deregistration`() throws {
             #expect(try post("renew", Self.key).code == -404)
             #expect(try post("register", Self.registration).code == 0)
             #expect(try post("renew", Self.key).code == 0)
@@ -100,7 +100,7 @@ extension EndToEndTests.OneNode {
             #expect(instance.metadata == ["weight": "20"])
             #expect((instance.region, instance.status) == ("sh", 1))
             #expect(try post("cancel", Self.key).code == 0)
-            // Cancelled: the renewals that are still under way ask for a register.
+            // Cancelled: the renewals that are still under way ask for a registration.
             #expect(try post("renew", Self.key).code == -404)
         }
 

@@ -33,7 +33,7 @@ extension EndToEndTests.OneNode {
             key + "&addrs=grpc%3A%2F%2F10.0.0.1%3A9000&addrs=http%3A%2F%2F10.0.0.1%3A8000"
             + "&metadata=%7B%22kratos.v2.serviceinstance.id%22%3A%22id1%22%7D&status=1&version=v1"
 
-        @Test func `an instance lives from register to cancel in queries alone`() throws {
+        @Test func `an instance registers, renews and deregisters in queries alone`() throws {
             #expect(try post("renew", Self.key).code == -404)
             #expect(try post("register", Self.registration).code == 0)
             #expect(try post("renew", Self.key).code == 0)
