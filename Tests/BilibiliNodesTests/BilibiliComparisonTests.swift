@@ -3,7 +3,7 @@ import DiscoveryCore
 import TestSupport
 import Testing
 
-/// How a Go node, which can only tell everything at once, is compared with.
+/// Comparisons with a bilibili node, which can only send its whole registry at once.
 struct BilibiliComparisonTests {
     private let alive = PeerAnswer.Outcome.answered(code: 0, nil)
     private let settings = BilibiliSettings()
@@ -34,8 +34,8 @@ struct BilibiliComparisonTests {
         #expect(told.bucketCount == 8)
     }
 
-    /// Defect: what each Go node held stayed in memory, up to an eighth of it for each.
-    @Test func `only what the last four Go nodes held is kept`() {
+    /// Defect: what each bilibili node held stayed in memory, up to an eighth of it for each.
+    @Test func `only what the last four bilibili nodes held is kept`() {
         let line = TestLine()
         let addresses = (1...5).map { "d\($0):7171" }
         for address in addresses {
@@ -52,7 +52,7 @@ struct BilibiliComparisonTests {
         #expect(kept == [false, true, true, true, true])
     }
 
-    @Test func `between two comparisons a Go node is only asked whether it is there`() {
+    @Test func `between two comparisons a bilibili node is only pinged`() {
         let line = TestLine.toBilibili()
         _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
@@ -102,7 +102,7 @@ struct BilibiliComparisonTests {
         arguments: [
             .noAnswer("timed out"), .answered(code: -500, nil), .unable("HTTP 500"),
         ] as [PeerAnswer.Outcome])
-    func `a Go node that cannot tell everything is not lost, and asked again in half a minute`(
+    func `a bilibili node that cannot send its registry is not lost, and is retried in 30 s`(
         answer: PeerAnswer.Outcome
     ) {
         let times = fetches(seed: 1, answer)
@@ -111,7 +111,7 @@ struct BilibiliComparisonTests {
         #expect(pauses.allSatisfy { $0 == settings.fetchAllPause })
     }
 
-    @Test func `a Go node that was lost is compared with soon after it is back`() {
+    @Test func `a bilibili node that was lost is compared with soon after it is back`() {
         let line = TestLine.toBilibili()
         _ = line.call(.compare(digest: 5))
         line.answer(.all(holdings()))
@@ -123,7 +123,7 @@ struct BilibiliComparisonTests {
         #expect(line.contents == [.fetchAll])
     }
 
-    @Test func `a Go node that lacked something is compared with again soon, but only once`() {
+    @Test func `a bilibili node that lacked a record is compared with again soon, but only once`() {
         let line = TestLine.toBilibili()
         let ours = record("h1")
         let entry = Entries.Entry(key: ours.key, version: ours.version, digest: ours.digest)

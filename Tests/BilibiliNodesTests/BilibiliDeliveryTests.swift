@@ -3,7 +3,7 @@ import DiscoveryCore
 import TestSupport
 import Testing
 
-/// What a Go node is told of changes, and what its answers mean.
+/// What a bilibili node is told of changes, and what its answers mean.
 struct BilibiliDeliveryTests {
     private let done = PeerAnswer.Outcome.answered(code: 0, nil)
 
@@ -13,7 +13,7 @@ struct BilibiliDeliveryTests {
     }
 
     @Test(arguments: [true, false])
-    func `writes and renewals are told one by one, as Go nodes tell each other`(isSameZone: Bool) {
+    func `writes and renewals go one by one, as between bilibili nodes`(isSameZone: Bool) {
         let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: isSameZone)
         let cancel = Record(key: key("h2"), version: 8, kind: .cancelled, age: TimeSpan.hour)
@@ -69,7 +69,7 @@ struct BilibiliDeliveryTests {
         #expect(reply(line, call) == ChangesReply())
     }
 
-    @Test func `a node that falls silent is told all of it again by the caller`() {
+    @Test func `if a node stops responding, the caller sends it the whole batch again`() {
         let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         changes.records = (0..<3).map { record("h\($0)") }
@@ -84,8 +84,9 @@ struct BilibiliDeliveryTests {
 
     // MARK: What is not told
 
-    /// A Go node begins a new lease with whatever it is told: two would keep the dead alive.
-    @Test func `what was silent for long is not told, but a cancel is`() {
+    /// A bilibili node begins a new lease with whatever it is told, so two such nodes would keep a
+    /// dead instance alive.
+    @Test func `an instance without a recent heartbeat is not sent, but a deregistration is`() {
         let line = TestLine.toBilibili()
         let renewalAgeMax = BilibiliSettings().renewalAgeMax
         var changes = Changes(isSameZone: true)
@@ -100,7 +101,7 @@ struct BilibiliDeliveryTests {
         #expect(line.writes.map(\.key) == ["early", "cancelled", "early renewal"].map { key($0) })
     }
 
-    @Test func `a drain is told although a start has kept the client from being heard`() throws {
+    @Test func `a drain is sent although the node has just started and has no heartbeat`() throws {
         let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         for (host, listening) in [("started", TimeSpan.second), ("running", TimeSpan.hour)] {
@@ -114,22 +115,22 @@ struct BilibiliDeliveryTests {
         #expect(line.writes.map(\.key) == [key("started")])
     }
 
-    @Test func `a silent instance is told just after an order has taken it out`() throws {
+    @Test func `an overdue instance is sent just after an operator has taken it out`() throws {
         let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         for (host, age) in [("new", TimeSpan.second), ("old", BilibiliSettings().withdrawalWindow)]
         {
-            var silent = record(host, age: TimeSpan.hour)
-            var state = try #require(silent.state)
+            var overdue = record(host, age: TimeSpan.hour)
+            var state = try #require(overdue.state)
             state.withdrawnFor = age
-            silent.kind = .instance(state)
-            changes.records.append(silent)
+            overdue.kind = .instance(state)
+            changes.records.append(overdue)
         }
         _ = line.call(.changes(changes))
         #expect(line.writes.map(\.key) == [key("new")])
     }
 
-    @Test func `an instance is told once: a register renews it too`() {
+    @Test func `an instance is told once: a registration renews it too`() {
         let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         changes.records = [record("h1")]
@@ -201,7 +202,7 @@ struct BilibiliDeliveryTests {
     ]
 
     @Test(arguments: cases)
-    func `what a Go node answers to a renewal and to a write`(_ example: Case) {
+    func `what a bilibili node answers to a renewal and to a write`(_ example: Case) {
         let line = TestLine.toBilibili()
         var renewal = Changes(isSameZone: true)
         renewal.renew("h1")
@@ -217,7 +218,7 @@ struct BilibiliDeliveryTests {
         #expect(reply(line, calls[1])?.refused == (example.isWriteRefused ? [key("h1")] : []))
     }
 
-    @Test func `the one write that a Go node cannot take is named, the others arrive`() {
+    @Test func `the one write that a bilibili node cannot take is named, the others arrive`() {
         let line = TestLine.toBilibili()
         var changes = Changes(isSameZone: true)
         changes.records = ["h1", "bad", "h2"].map { record($0) }

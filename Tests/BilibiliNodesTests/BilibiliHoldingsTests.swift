@@ -4,7 +4,7 @@ import Testing
 
 @testable import DiscoveryBilibiliNodes
 
-/// What a Go node held, as an answer to comparisons.
+/// What a bilibili node held, as an answer to comparisons.
 struct BilibiliHoldingsTests {
     private let hosts = (0..<50).map { "h\($0)" }
     private let all = Array(0..<8 as Range<UInt16>)
@@ -21,11 +21,11 @@ struct BilibiliHoldingsTests {
         DigestTree.bucket(of: record.key.packed.span, among: 8)
     }
 
-    @Test func `a Go node that holds nothing has the sums of an empty registry`() {
+    @Test func `a bilibili node that holds nothing has the sums of an empty registry`() {
         #expect(holdings([]).digests == Array(repeating: 0, count: 8))
     }
 
-    @Test func `a Go node that holds the same has the same sums as a node of this project`() {
+    @Test func `a bilibili node with the same records has the sums of a node of this project`() {
         var settings = NodeSettings()
         settings.cluster.buckets = 8
         let now = Moment(
@@ -46,7 +46,7 @@ struct BilibiliHoldingsTests {
             guard case .answer(RequestID(2), .exchanged(.digests(let sums, _), _)) = effect else {
                 return nil
             }
-            // A Go node has no drains, which are the last part.
+            // A bilibili node has no drains, which are the last part.
             return sums.dropLast()
         }
         #expect(sums == [holdings(records.reversed()).digests])

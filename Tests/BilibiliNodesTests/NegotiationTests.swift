@@ -2,7 +2,7 @@ import DiscoveryBilibiliNodes
 import DiscoveryCore
 import Testing
 
-/// Which version of the exchange a node of this project is sent.
+/// Which version of the replication protocol a node of this project is sent.
 struct NegotiationTests {
     private let question = Exchange.compare(digest: 5)
     private let same = PeerAnswer.Outcome.exchanged(.same(isComplete: true))

@@ -75,7 +75,7 @@ struct TranslatorTests {
 
     // MARK: Another kind than before
 
-    @Test func `a node that was replaced by a Go node is spoken to as one, within the same call`() {
+    @Test func `a call to a node that was replaced by a bilibili node is translated at once`() {
         let line = TestLine()
         _ = line.call(question)
         line.answer(alive, by: 2)
@@ -91,9 +91,9 @@ struct TranslatorTests {
         #expect(line.take(call)?.outcome == .answered(.changes(ChangesReply())))
     }
 
-    @Test func `a Go node that was replaced by a node of this project is sent the message`() {
+    @Test func `a node of this project that replaces a bilibili node is sent the message`() {
         let line = TestLine.toBilibili()
-        // A node of this project understands the requests of Go nodes too.
+        // A node of this project understands the requests of bilibili nodes too.
         _ = line.call(question)
         line.answer(.all(BilibiliHoldings([], skipped: 0, buckets: 8)), by: 3)
         let call = line.call(question)
@@ -106,8 +106,8 @@ struct TranslatorTests {
         #expect(line.take(call)?.node == NodeID(3))
     }
 
-    /// A Go node is told less than a node of this project has to know.
-    @Test func `a node is not taken for a Go node because something in between refuses`() {
+    /// A bilibili node is told less than a node of this project has to know.
+    @Test func `a node is not taken for a bilibili node because a proxy refuses the call`() {
         let line = TestLine()
         _ = line.call(question)
         line.answer(alive, by: 2)
@@ -129,7 +129,7 @@ struct TranslatorTests {
         let call = line.call(question)
         var count = 0
         while !line.requests.isEmpty {
-            // A node of this project answers who it is, and a Go node everything else.
+            // A node of this project answers who it is, and a bilibili node everything else.
             let isGreeting = line.contents == [.nodes]
             line.answer(isGreeting ? alive : .unable("HTTP 404"), by: isGreeting ? 2 : nil)
             count += 1

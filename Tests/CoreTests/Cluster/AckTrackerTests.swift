@@ -80,7 +80,7 @@ struct AckTrackerTests {
         #expect(node.node.waitingWrites == 0)
     }
 
-    @Test func `a set and a cancel wait like a register`() {
+    @Test func `an update and a deregistration wait like a registration`() {
         let (cluster, node) = TestCluster.withRecorders()
         for host in ["h1", "h2"] { _ = node.register(host) }
         cluster.wait(TimeSpan.second)

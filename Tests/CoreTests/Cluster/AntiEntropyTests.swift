@@ -256,9 +256,9 @@ struct AntiEntropyTests {
         }
     }
 
-    /// Defect: after a node had joined Go nodes, `discovery_peer_divergent` showed all instances
-    /// for minutes.
-    @Test func `what a node has learned from a Go node does not count as a difference`() {
+    /// Defect: after a node had joined bilibili nodes, `discovery_peer_divergent` showed all
+    /// instances for minutes.
+    @Test func `what a node has learned from a bilibili node does not count as a difference`() {
         let cluster = TestCluster()
         var differences = Differences()
         differences.records = (0..<50).map { record("h\($0)", version: 7) }

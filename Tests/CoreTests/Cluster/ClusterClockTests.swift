@@ -101,7 +101,7 @@ struct ClusterClockTests {
     }
 
     /// Defect: its own answers counted as those of another node, and it ignored its own clock.
-    @Test func `a node that has only heard itself is alone`() {
+    @Test func `a node that knows only its own clock is alone`() {
         let cluster = TestCluster()
         let node = cluster.start("d1", seeds: ["d1"])
         cluster.wait(TimeSpan.minute)

@@ -31,13 +31,13 @@ struct ClusterWalkTests {
 
     @Test func `before anybody has called it a seed is told, afterwards only if it answers`() {
         let cluster = TestCluster()
-        let silent = cluster.record("d2")
-        silent.answer = { _ in nil }
+        let hanging = cluster.record("d2")
+        hanging.answer = { _ in nil }
         let node = cluster.start("d1", seeds: ["d2", "d3"])
         #expect(node.targets == ["d2"], "d3 has refused at once")
         cluster.wait(3 * TimeSpan.second)
         #expect(node.targets == [])
-        silent.answer = Recorder.agree
+        hanging.answer = Recorder.agree
         cluster.wait(4 * TimeSpan.second)
         #expect(node.targets == ["d2"])
     }

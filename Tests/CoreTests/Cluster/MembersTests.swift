@@ -69,7 +69,7 @@ struct MembersTests {
         #expect(node.targets.count == 100)
     }
 
-    /// Defect: three hundred registers kept a real node out of the cluster.
+    /// Defect: three hundred registrations kept a real node out of the cluster.
     @Test func `nodes that never answer make room for those that do`() {
         let node = makeNode(nodesMax: 10)
         var batch = Batch()
@@ -95,7 +95,7 @@ struct MembersTests {
         #expect(node.targets.count { $0.hasPrefix("real") } == 4)
     }
 
-    /// Defect: a thousand registers in the first zone kept all new nodes out of the cluster.
+    /// Defect: a thousand registrations in the first zone kept all new nodes out of the cluster.
     @Test func `a node is found behind thousands of instances that are none`() {
         let node = makeNode(nodesMax: 256)
         var batch = Batch()

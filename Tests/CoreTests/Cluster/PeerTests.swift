@@ -6,7 +6,7 @@ import Testing
 /// One peer as a state machine: what happens to it, and what follows.
 struct PeerTests {
     enum Event: Equatable {
-        /// An answer of the process with this number; nil: of a Go node.
+        /// An answer of the process with this number; nil: of a bilibili node.
         case answered(UInt64?)
         case failed
         case notAdmitted

@@ -1,7 +1,7 @@
 import DiscoveryCore
 import Testing
 
-/// What the answers of other nodes, or their silence, say about them.
+/// What responses and time-outs say about other nodes.
 struct ReachabilityTests {
     private static let seeds = ["d1", "d2"]
 
@@ -53,7 +53,7 @@ struct ReachabilityTests {
         #expect(shutOuts(first) == 2)
     }
 
-    @Test func `a Go node that was missed is pinged before it is compared`() {
+    @Test func `a bilibili node that was unreachable is pinged before it is compared`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["g1"])
@@ -71,7 +71,7 @@ struct ReachabilityTests {
         #expect(isReachable("g1", from: node) == true && bilibili.comparisons > 0)
     }
 
-    @Test func `a node that was shut out and is replaced by a Go node is found`() {
+    @Test func `a node that was shut out and is replaced by a bilibili node is found`() {
         let cluster = TestCluster()
         let first = cluster.start("d1", seeds: Self.seeds)
         cluster.start("d2", seeds: Self.seeds)

@@ -39,7 +39,7 @@ private struct Rig {
 }
 
 struct RedatingTests {
-    @Test func `a maintenance that is less than a day ahead by the healing can be ended`() {
+    @Test func `a maintenance that is less than a day ahead after a partition can be ended`() {
         let rig = Rig(lead: TimeSpan.minute)
         rig.renew(at: rig.node, rounds: 6)
         _ = rig.node.registering("a")

@@ -44,7 +44,7 @@ struct RepairTests {
 
     // MARK: Partitions
 
-    @Test func `a partition between zones heals within twenty seconds, both ways`() {
+    @Test func `two zones agree within twenty seconds of the end of a partition, both ways`() {
         let (cluster, nodes) = makeCluster()
         _ = nodes[0].register("old")
         cluster.settle()
@@ -194,7 +194,7 @@ struct RepairTests {
         cluster.kill("d1")
         cluster.wait(50 * TimeSpan.second)
         for host in others { _ = nodes[1].renew(host) }
-        // No node that d2 can ask about late instances has heard of this.
+        // No node that d2 can ask about late instances has got this heartbeat.
         #expect(third.renew("h1")?.code == 0)
         cluster.wait(10 * TimeSpan.second)
         cluster.cuts = []
@@ -258,7 +258,7 @@ struct RepairTests {
 
     /// Defect: what the node wrote meanwhile had versions that all others refused, for days.
     @Test(arguments: [false, true], [false, true])
-    func `a clock that was once days ahead hides no instance from other nodes`(
+    func `a clock that was once days ahead keeps no instance from other nodes`(
         isCutOff: Bool, writesLater: Bool
     ) {
         let cluster = TestCluster()

@@ -31,7 +31,7 @@ struct ReplicationTests {
         var changes = Changes(isSameZone: true)
         changes.renew(key("h1"), version: version, age: 0)
         node.hear(changes)
-        // As Go nodes tell it.
+        // As bilibili nodes tell it.
         #expect(node.register("h2", sender: .ownZone, version: version)?.code == 0)
         #expect(node.renew("h2", sender: .ownZone, version: version)?.code == 0)
         #expect(node.set([.init(key: key("h2"), status: .waiting)], sender: .ownZone)?.code == 0)
@@ -66,7 +66,7 @@ struct ReplicationTests {
 
     // MARK: What is told
 
-    @Test func `a set and a cancel are told as what they make of the instance`() throws {
+    @Test func `an update and a deregistration are sent as the resulting record`() throws {
         let (cluster, node) = TestCluster.withRecorders()
         let peer = cluster.recorder("p1")
         _ = node.register("h1")

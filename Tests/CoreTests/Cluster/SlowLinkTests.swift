@@ -178,7 +178,7 @@ struct SlowLinkTests {
     }
 
     @Test(arguments: [false, true])
-    func `a new node is protected while its copy makes progress`(stalls: Bool) {
+    func `a new node is protected while its sync at the start makes progress`(stalls: Bool) {
         let hosts = register(0..<300)
         cluster.kill("e1")
         cluster.transit = { from, call in

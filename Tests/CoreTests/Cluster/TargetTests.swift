@@ -37,8 +37,8 @@ struct TargetTests {
         #expect(cluster.recorder(first).hosts == [])
     }
 
-    /// A Go node is told no age, and does not tell what it has evicted.
-    @Test func `a contact of our own kind is the sooner one, and is told a cancel that it missed`()
+    /// A bilibili node is told no age, and does not tell what it has evicted.
+    @Test func `a contact of our own kind is preferred, and gets a deregistration that it missed`()
     {
         let cluster = TestCluster()
         let bilibiliNodes = ["go1", "go2", "go3", "go4"]

@@ -95,7 +95,7 @@ import Testing
         #expect(told(try read(nodes[1], .since(.epoch)).events) == ["registered ann", "evicted "])
     }
 
-    @Test func `a node that has joined later has the earlier history`() throws {
+    @Test func `a node that has joined later has the earlier events`() throws {
         let nodes = start(2)
         _ = nodes[0].register("h1", author: "ann")
         cluster.wait(TimeSpan.second)
@@ -136,7 +136,7 @@ import Testing
         #expect(try !read(nodes[0], after: after).hasGap)
     }
 
-    @Test func `a peer that was unheard and has restarted is a gap`() throws {
+    @Test func `a peer that was unreachable and has restarted is a gap`() throws {
         let nodes = start()
         cluster.kill("d3")
         let first = try read(nodes[0], .end)
@@ -169,7 +169,7 @@ import Testing
     }
 
     @Test(.slow)
-    func `an overflow is a gap, and a long history comes in pages`() throws {
+    func `an overflow is a gap, and many events come in pages`() throws {
         let node = start(1)[0]
         let first = try read(node, .end)
         node.flood(Event.countMax + 10) { key("h\($0 % 100)", app: "a.b\($0 / 100)") }
@@ -181,14 +181,14 @@ import Testing
         #expect(try read(node, .ago(TimeSpan.hour)).hasGap)
     }
 
-    @Test func `a bilibili node is named as unheard`() throws {
+    @Test func `a bilibili node is named among the nodes whose events are missing`() throws {
         _ = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "go"])
         cluster.wait(TimeSpan.second)
         #expect(try read(node, .end).unheard == ["go"])
     }
 
-    @Test func `traffic rules are in the history of the apps that they concern`() throws {
+    @Test func `traffic rules are among the events of the apps that they concern`() throws {
         let node = start(1)[0]
         node.fill(["sh001": 2, "sh002": 1])
         node.fill(["sh003": 1], app: "other")

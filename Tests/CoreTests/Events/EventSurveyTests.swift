@@ -14,7 +14,7 @@ import Testing
         }
     }
 
-    /// The store has the event, and a peer sends the verdict again with its age.
+    /// The store has the event, and a peer sends the crash report again with its age.
     @Test func `a crash that a restarted node has learned again is one event`() {
         #expect(times(ofCrashesAt: [TimeSpan.millisecond, 0]).count == 1)
     }

@@ -26,7 +26,7 @@ struct EventTests {
         #expect(kinds(node.why("")).count == 5)
     }
 
-    @Test func `a cancel that is alone in its turn does not keep the turn's buffer`() throws {
+    @Test func `a lone deregistration does not keep the buffer of its turn`() throws {
         let node = TestNode()
         _ = node.register("h1")
         node.send { id, batch in

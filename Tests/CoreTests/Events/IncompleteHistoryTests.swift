@@ -3,7 +3,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// What a restart, a departure or a partition leaves of the history and of the consumers.
+/// What a restart, a departure or a partition leaves of the events and of the consumers.
 struct IncompleteHistoryTests {
     private let cluster = TestCluster()
     private let one: TestNode
@@ -24,7 +24,7 @@ struct IncompleteHistoryTests {
         return node.page(id)
     }
 
-    @Test func `all nodes say when a node has restarted without its history`() {
+    @Test func `all nodes say when a node has restarted without its events`() {
         #expect(page(at: one)?.completeSince == TestNode.start.wall)
         cluster.kill("d2")
         let (restart, new) = (cluster.now.wall, cluster.start("d2", seeds: ["d1"]))
@@ -32,7 +32,7 @@ struct IncompleteHistoryTests {
         #expect([one, new].map { page(at: $0)?.completeSince } == [restart, restart])
     }
 
-    @Test func `history and consumers count from the departure of a node`() {
+    @Test func `events and consumers count from the departure of a node`() {
         let departure = cluster.now.wall
         other.send { _, _ in .stopping }
         cluster.wait(TimeSpan.second)
@@ -41,7 +41,7 @@ struct IncompleteHistoryTests {
         #expect(one.node.consumerPage(.app(appKey("a.b")), at: one.now).watchedSince >= departure)
     }
 
-    @Test func `why leaves out an eviction that the history has refuted`() {
+    @Test func `why leaves out an eviction that other events have refuted`() {
         func run(rounds: Int) {
             for _ in 0..<rounds {
                 _ = one.renew("a")

@@ -2,7 +2,7 @@ import DiscoveryCore
 
 /// Answers like a node that holds the same as whoever asks, and writes down what it is asked.
 final class Recorder {
-    /// Nil: the answers do not name a node, like those of a Go node.
+    /// Nil: the answers do not name a node, like those of a bilibili node.
     var id: NodeID?
     private(set) var exchanges: [Exchange] = []
     /// Nil: no answer comes, and the caller's time runs out.

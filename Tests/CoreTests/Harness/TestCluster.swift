@@ -26,7 +26,8 @@ final class TestCluster {
     var cuts: Set<String> = []
     /// Directed pairs of which the second takes the first for none of its cluster.
     var notAdmitted: Set<String> = []
-    /// The nodes that speak exchange version 2. Two of them speak it with each other.
+    /// The nodes that speak version 2 of the replication protocol. Two of them speak it with each
+    /// other.
     var current: Set<String> = []
     /// The nodes that announce no capabilities, like release 1.1.
     var withoutIndirectChecks: Set<String> = []

@@ -90,7 +90,7 @@ import Testing
         #expect(rig.states("a") == [.passing])
     }
 
-    @Test func `a register keeps the state of the same checks, and other checks begin anew`() {
+    @Test func `a registration keeps the state of the same checks, and other checks begin anew`() {
         rig.results["a"] = .status(500)
         rig.register("a", "/ interval=1h")
         rig.run(seconds: 1)
@@ -98,7 +98,7 @@ import Testing
         #expect(rig.states("a") == [.critical])
         rig.results = [:]
         rig.run(seconds: 0.3)
-        #expect(rig.states("a") == [.passing], "a register is followed by a run")
+        #expect(rig.states("a") == [.passing], "a registration is followed by a run")
         rig.results["a"] = .status(500)
         rig.register("a", "/other")
         rig.run(seconds: 1)
@@ -129,7 +129,7 @@ import Testing
         #expect(rig["d1"].held("a")?.version == version)
     }
 
-    @Test func `a permanent instance is cancelled once it has been critical for too long`() {
+    @Test func `a permanent instance is removed once its check has failed for remove_after`() {
         rig.results["a"] = .status(500)
         rig.register("a", "/ interval=1s", more: [("discovery.remove_after", "20s")])
         rig.register("b", "http://a/ interval=1s")
@@ -141,7 +141,7 @@ import Testing
 
     // MARK: Mass time-outs
 
-    private func silence(_ count: Int, of total: Int, _ check: String = "/ interval=2s failures=1")
+    private func timeOut(_ count: Int, of total: Int, _ check: String = "/ interval=2s failures=1")
     {
         for index in 0..<total {
             rig.register("h\(index)", check)
@@ -155,13 +155,13 @@ import Testing
     func `a time-out takes instances out unless their app fails open`(
         count: Int, of: Int, left: Int
     ) {
-        silence(count, of: of)
+        timeOut(count, of: of)
         #expect(rig["d1"].listed.count == left)
         #expect(rig["d1"].node.healthReport.isInMassTimeout == (count > 5))
     }
 
-    @Test func `in doubt a refusal still counts, and so does silence once most hosts answer`() {
-        silence(9, of: 10)
+    @Test func `a refusal counts in a mass time-out, and a time-out once most machines respond`() {
+        timeOut(9, of: 10)
         rig.results["h9"] = .failed("refuses connections")
         rig.run(seconds: 3)
         #expect(rig.states("h9") == [.critical] && rig.states("h0") == [.warning])
@@ -170,7 +170,7 @@ import Testing
         #expect(rig["d1"].listed.count == 9 && rig.states("h0") == [.critical])
     }
 
-    @Test func `one silent host with most of the instances is no reason for doubt`() {
+    @Test func `time-outs of one machine with most of the instances are no mass time-out`() {
         rig.results["big"] = timedOut
         for index in 1...9 { rig.register("h\(index)", "tcp://big:\(index) interval=1s") }
         rig.register("other", "/ interval=1s")
@@ -178,12 +178,12 @@ import Testing
         #expect(rig["d1"].listed == ["other"])
     }
 
-    @Test func `TTLs that run out everywhere take nobody out`() {
-        silence(0, of: 5, "ttl=3s")
+    @Test func `an app fails open when the TTLs of all five machines expire`() {
+        timeOut(0, of: 5, "ttl=3s")
         #expect(rig["d1"].listed.count == 5 && rig["d1"].node.healthReport.warning == 5)
     }
 
-    @Test func `the TTLs of one dead machine are one silent machine`() {
+    @Test func `the expired TTLs of one machine count as one machine for a mass time-out`() {
         for index in 0..<4 { rig.register("dead\(index)", "ttl=3s", address: "http://m:8\(index)") }
         for index in 0..<3 { rig.register("h\(index)", "ttl=3s") }
         rig.run(seconds: 6) { for index in 0..<3 { _ = rig["d1"].renew("h\(index)") } }
@@ -197,13 +197,13 @@ import Testing
         #expect(rig["d1"].listed.filter { $0.hasPrefix("h") } == ["h0", "h1"])
     }
 
-    @Test func `the clients of a silent proxy stay in, although another caller answers`() {
+    @Test func `the clients of a dead proxy stay listed, although another caller responds`() {
         for index in 0..<20 { rig.register("many\(index)", "ttl=3s", from: 1) }
         rig.register("probed", "/ interval=1s", from: 2)
         rig.run(seconds: 20) { #expect(rig["d1"].listed.count == 21) }
     }
 
-    @Test func `a dead instance goes out as soon as the grace after a doubt is over`() {
+    @Test func `a dead instance goes out as soon as the grace after a mass time-out is over`() {
         for index in 0..<5 { rig.register("h\(index)", "/ interval=1s failures=1") }
         rig.register("dead", "ttl=3s")
         rig.answer = { [timedOut] _, _ in timedOut }
@@ -213,19 +213,19 @@ import Testing
         #expect(rig.states("dead") == [.critical])
     }
 
-    @Test func `doubt lets in neither what has never passed, nor what has failed or died before`() {
+    @Test func `a mass time-out alone lists nothing that never passed, failed or died before`() {
         rig.results = ["new": timedOut, "sick": .status(503), "dead": timedOut]
         for host in ["sick", "dead"] { rig.register(host, "/ interval=2s failures=1") }
         rig.register("new", "/ interval=2s initial=critical")
         rig.run(seconds: 10)
         rig.results["sick"] = timedOut
-        silence(4, of: 4)
+        timeOut(4, of: 4)
         #expect(rig["d1"].node.healthReport.isInMassTimeout)
         #expect(rig["d1"].listed == ["h0", "h1", "h2", "h3"])
     }
 
     @Test(arguments: ["/ interval=10s timeout=1s failures=1", "ttl=9s"])
-    func `machines that fall silent one by one are all kept in, without a gap`(check: String) {
+    func `machines that time out one by one all stay listed, without a gap`(check: String) {
         let hosts = (0..<10).map { "h\($0)" }
         for host in hosts {
             rig.register(host, check)
@@ -239,14 +239,14 @@ import Testing
         #expect(rig["d1"].node.healthReport.isInMassTimeout)
     }
 
-    @Test func `what went out a moment before the doubt stays out`() {
-        silence(1, of: 6, "/ interval=6s failures=1")
+    @Test func `an instance that went out just before a mass time-out stays out`() {
+        timeOut(1, of: 6, "/ interval=6s failures=1")
         rig.answer = { [timedOut] _, _ in timedOut }
         rig.run(seconds: 20) { #expect(!rig["d1"].listed.contains("h0")) }
         #expect(rig["d1"].listed.count == 5)
     }
 
-    @Test func `the end of doubt takes nobody out whose next run is still to come`() {
+    @Test func `the end of a mass time-out takes no instance out before its next run`() {
         for index in 0..<5 {
             rig.register("h\(index)", "/ interval=\(index < 3 ? 2 : 30)s failures=1")
         }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// What a register can give its checks besides a target.
+/// What a registration can give its checks besides a target.
 @Suite struct CheckStartTests {
     private let rig = CheckRig(["sh001": ["d1", "d2", "d3"]])
 
@@ -33,7 +33,7 @@ import Testing
         #expect(rig.states("a") == [nil, nil, nil])
     }
 
-    @Test func `headers reach the owner and outlast a set, but not one that changes the check`()
+    @Test func `headers reach the checking node, and outlast an update that keeps the check`()
         throws
     {
         let header = try #require(CheckHeader(check: 0, name: "Authorization", value: "secret"))
@@ -61,7 +61,7 @@ import Testing
         #expect(sent(after: "discovery.check", "http://b/ interval=1s") == [])
     }
 
-    @Test func `headers that a register keeps do not follow localhost to another source`() throws {
+    @Test func `a registration's kept headers do not follow localhost to another source`() throws {
         let header = try #require(CheckHeader(check: 0, name: "Key", value: "secret"))
         let held = [(7, [header]), (7, []), (8, [])].map {
             (source: UInt64, headers: [CheckHeader]) in
@@ -85,7 +85,7 @@ import Testing
         #expect(CheckHeader(check: 0, name: name, value: value) == nil)
     }
 
-    @Test func `a set that is a heartbeat revives a TTL, and another does not`() {
+    @Test func `an update revives a TTL only if it counts as a heartbeat`() {
         rig.register("a", "ttl=2s")
         rig.run(seconds: 6)
         for renews in [false, true] {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// Each check has its own state, evidence and clock.
+/// Each check has its own state, result and clock.
 @Suite struct CheckStateTests {
     private let rig = CheckRig(["sh001": ["d1", "d2"]])
     private let one = "http://one/ interval=1s"
@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a register revives a TTL only if it counts as a heartbeat`(keepsExpiredTTL: Bool) throws {
+    func `a registration revives a TTL only if it is a heartbeat`(keepsExpiredTTL: Bool) throws {
         rig.register("a", "ttl=3s")
         rig.run(seconds: 12)
         var registration = Registration(
@@ -76,7 +76,7 @@ import Testing
         #expect(states() == [.passing, .passing])
     }
 
-    @Test func `the evidence is the latest, is reported seldom, and does not put off a removal`() {
+    @Test func `the failure shown is the latest, is reported seldom, and delays no removal`() {
         rig.results["one"] = .failed("refuses connections")
         rig.register("a", one, more: [(Declarations.removeAfterKey, "40s")])
         rig.run(seconds: 3)
@@ -116,7 +116,7 @@ import Testing
     }
 
     @Test(arguments: [2, 60])
-    func `a service that fails right after its machine's next register has moved`(after: Double) {
+    func `a service that fails right after its machine registers again has moved`(after: Double) {
         for host in ["old", "new"] {
             let ids = [(ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "\(host)\n10.0.0.1")]
             rig.register(host, "/ interval=1s", more: ids)

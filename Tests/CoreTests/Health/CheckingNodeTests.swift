@@ -11,7 +11,7 @@ import Testing
         Dictionary(grouping: rig.runs, by: \.host).mapValues { Set($0.map(\.node)) }
     }
 
-    @Test func `each check has one owner in its zone, and passing results are not sent`() {
+    @Test func `each check has one checking node in its zone, and passing results are not sent`() {
         for host in hosts { rig.register(host, "/ interval=2s", at: "e1") }
         rig.register("far", "/ interval=2s", zone: "nodeless")
         let before = rig.cluster.traffic.count
@@ -37,7 +37,7 @@ import Testing
         }
     }
 
-    @Test func `a stuttering node hides no failure, and earns its checks back`() {
+    @Test func `a stuttering node masks no failure, and earns its checks back`() {
         for host in hosts { rig.register(host, "/ interval=10s") }
         rig.run(seconds: 11)
         for host in hosts.prefix(15) { rig.results[host] = .status(503) }
@@ -68,7 +68,7 @@ import Testing
         #expect(!orphans.isEmpty && rig.runs.map(\.host).sorted() == orphans.sorted())
     }
 
-    @Test func `a new owner keeps a critical state until it sees a success`() throws {
+    @Test func `a new checking node keeps a critical state until it sees a success`() throws {
         rig.results["a"] = .status(503)
         rig.register("a", "/ interval=1s")
         rig.run(seconds: 12)
@@ -79,7 +79,7 @@ import Testing
         #expect(rig.states("a") == [.passing, .passing, .passing])
     }
 
-    @Test func `a loopback source counts only at the node that took the register`() {
+    @Test func `a loopback source counts only at the node that took the registration`() {
         var sources: [String: Set<Int>] = [:]
         rig.answer = { node, run in
             sources[node, default: []].insert(run.source.count)
@@ -163,7 +163,7 @@ import Testing
         rig.run(seconds: 4)
     }
 
-    @Test func `release 1.0 shows a critical instance as waiting, with the evidence`() {
+    @Test func `release 1.0 shows a critical instance as waiting, with the failure`() {
         fail()
         #expect(rig["old"].held("a")?.status == .waiting)
         #expect(rig.mark("a", at: "old")?.hasPrefix("critical: http://a/ answers 503") == true)
@@ -185,7 +185,7 @@ import Testing
             Set(rig.nodes.map { $0.held("a")?.digest }).count == 1, "anti-entropy finds nothing")
     }
 
-    @Test func `a copy that only release 1.0 has kept does not keep a healthy instance out`() {
+    @Test func `a failure that only release 1.0 has kept does not keep a healthy instance out`() {
         fail()
         for node in ["d1", "d2"] { rig.cluster.kill(node) }
         rig.results = [:]
@@ -216,12 +216,12 @@ import Testing
         #expect(rig["old"].listed == ["a"])
     }
 
-    @Test func `release 1.0 never evicts a permanent instance`() {
+    @Test func `release 1.0 does not evict a permanent instance without checks`() {
         rig.register("a")
         rig.run(seconds: 200) { #expect(rig["old"].listed == ["a"]) }
     }
 
-    @Test func `a Go node is not told of the last instance of an app`() {
+    @Test func `a bilibili node is not told that the last instance of an app is out`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["go"])
@@ -240,7 +240,7 @@ import Testing
         #expect(told() == .up)
     }
 
-    @Test func `a register of a copy with the mark has the client's own status`() {
+    @Test func `a registration that echoes discovery.health has the client's own status`() {
         let node = TestNode()
         _ = node.register("a", status: .waiting, metadata: [("discovery.health", "critical: x")])
         #expect(node.listed == ["a"] && node.held("a")?.shown == content())

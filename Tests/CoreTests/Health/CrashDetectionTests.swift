@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test(arguments: [Probe.Result.open, .unknown])
-    func `an open port and a time-out prove nothing`(result: Probe.Result) {
+    func `neither an open port nor a time-out is a crash`(result: Probe.Result) {
         start("a")
         ports["a"] = result
         test.close(1)
@@ -107,7 +107,7 @@ import Testing
         #expect(test.listed == ["a"])
     }
 
-    @Test func `a port that was never open is tried ever more rarely, and is no evidence`() {
+    @Test func `a port that was never open is tried ever more rarely, and shows no crash`() {
         ports["a"] = refused
         test.register("a", on: 1)
         for renewal in 1...40 as ClosedRange<UInt32> {
@@ -129,7 +129,7 @@ import Testing
         #expect(test.listed == ["b"])
     }
 
-    @Test func `a new process on the same port starts without a history`() {
+    @Test func `an open port of the previous process does not count for the next process`() {
         start("a")
         ports["a"] = refused
         test.close(1)
@@ -170,7 +170,7 @@ import Testing
         #expect(test.listed == ["a"])
     }
 
-    @Test func `a renewal ends a verdict, and a set does not`() {
+    @Test func `a renewal ends a crash report, and an update does not`() {
         start("a")
         ports["a"] = refused
         test.close(1)

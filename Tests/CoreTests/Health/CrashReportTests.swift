@@ -2,7 +2,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// How a verdict travels between nodes, and how it ends. d1 hears the provider of `a`.
+/// How a crash report travels between nodes, and how it ends. d1 gets the heartbeats of `a`.
 @Suite struct CrashReportTests {
     private let cluster = TestCluster()
     private let nodes: [TestNode]
@@ -35,7 +35,7 @@ import Testing
 
     private var critical: [Bool?] { nodes.map { $0.held("a")?.isCritical } }
 
-    @Test func `all nodes show a verdict, and their digests stay as they are`() {
+    @Test func `all nodes show a crash report, and their digests stay as they are`() {
         let digest = nodes[0].held("a")?.digest
         crash()
         #expect(critical == [true, true, true] && agree(nodes))
@@ -46,7 +46,7 @@ import Testing
     }
 
     @Test(arguments: 0..<3, [false, true])
-    func `a renewal or a register at any node ends it everywhere at once`(
+    func `a renewal or a registration at any node ends a crash report everywhere at once`(
         node: Int, registers: Bool
     ) {
         crash()
@@ -65,14 +65,14 @@ import Testing
         #expect(critical == [true, true, true])
     }
 
-    @Test func `a starting node has the verdict before any peer can call it`() {
+    @Test func `a starting node has the crash report before any peer can call it`() {
         crash()
         cluster.kill("d2")
         cluster.firewalls = ["d1>d2", "d3>d2"]
         #expect(cluster.start("d2", seeds: ["d1"]).held("a")?.isCritical == true)
     }
 
-    @Test func `a node that starts later learns the verdict`() {
+    @Test func `a node that starts later learns the crash report`() {
         crash()
         cluster.kill("d2")
         let restarted = cluster.start("d2", seeds: ["d1"], zones: ["sh002": ["d3"]])
@@ -80,7 +80,7 @@ import Testing
         #expect(restarted.held("a")?.isCritical == true)
     }
 
-    @Test func `a verdict from behind a partition loses against a later renewal`() {
+    @Test func `a crash report from behind a partition loses against a later renewal`() {
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         crash()
         nodes[1].renew("a", on: 2)
@@ -92,7 +92,7 @@ import Testing
         #expect(!nodes[1].notes.contains { if case .critical = $0 { true } else { false } })
     }
 
-    @Test func `a late verdict does not hit the next process`() throws {
+    @Test func `a late crash report does not hit the next process`() throws {
         let version = try #require(nodes[1].held("a")?.version)
         nodes[1].register("a", on: 2)
         cluster.wait(TimeSpan.second)

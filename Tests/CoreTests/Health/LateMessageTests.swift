@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a page of conclusions counts only for the follower that has asked`(isReplaced: Bool) {
+    func `a page of zone results counts only for the follower that has asked`(isReplaced: Bool) {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
         rig.register("a", probe)
         rig.run(seconds: 6)

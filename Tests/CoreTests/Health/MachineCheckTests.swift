@@ -30,7 +30,7 @@ import Testing
     private var holdsRecord: [Bool] { rig.nodes.map { $0.node.held(record) != nil } }
 
     @Test(arguments: ["old", "new"])
-    func `a silent check yields to the next machine after one more TTL`(heir: String) {
+    func `a check that has timed out yields to the next machine after one more TTL`(heir: String) {
         registerWatchdog()
         register("old", ttl: "10s")
         rig.run(seconds: 60)
@@ -42,7 +42,7 @@ import Testing
         #expect(holdsRecord == [false, false, false])
     }
 
-    @Test func `a silent check stays while an older service lives, or none does`() {
+    @Test func `a check that has timed out stays while an older service lives, or none does`() {
         registerWatchdog()
         register("old", ttl: "200s")
         rig.run(seconds: 60)
@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test func `a restart takes no service for an heir that came while the check was heard`() {
+    @Test func `after a restart, a service that came while the check got heartbeats is no heir`() {
         registerWatchdog()
         for round in 0..<10 {
             if round == 9 { register("own") }
@@ -156,11 +156,11 @@ import Testing
         rig.run(seconds: 5)
         let alone = CheckRig()
         alone.cluster.wait(rig.cluster.now.wall - alone.cluster.now.wall)
-        var copies = [key("own"), record].compactMap {
+        var records = [key("own"), record].compactMap {
             rig["d1"].node.records.record(of: $0, at: rig.cluster.now.monotonic)
         }
-        copies[1].age = TimeSpan.minute
-        alone["d1"].hear(copies)
+        records[1].age = TimeSpan.minute
+        alone["d1"].hear(records)
         alone.run(seconds: 60)
         #expect(alone["d1"].node.held(record) != nil && alone.lists("own") == [false])
     }
@@ -193,7 +193,7 @@ import Testing
     }
 
     @Test(arguments: ["d1", "d2"])
-    func `no side of a partition removes a silent check`(alone: String) {
+    func `no side of a partition removes a check that has timed out`(alone: String) {
         registerWatchdog()
         rig.split([alone], ["d1", "d2", "d3"].filter { $0 != alone })
         rig.run(seconds: 60)

@@ -20,7 +20,7 @@ struct OutageCostTests {
         rig.run(seconds: 10)
     }
 
-    @Test func `another zone gets a time-out and its end without any inquiry`() {
+    @Test func `another zone gets a time-out and its end without any indirect check`() {
         hang()
         #expect(rig.nodes.allSatisfy { $0.listed.isEmpty })
         rig.run(seconds: 40)
@@ -129,7 +129,7 @@ struct OutageCostTests {
         #expect(follower.isTrusted(at: start + 30 * TimeSpan.second) == !hasMore)
     }
 
-    @Test func `the log of conclusions forgets only instances that are not down`() {
+    @Test func `the log of zone results forgets only instances that are not down`() {
         var log = ZoneResultLog(id: NodeID(1))
         let epoch = log.end.epoch
         log.append(key("down"), isDown: true)

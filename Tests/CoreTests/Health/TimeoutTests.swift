@@ -2,7 +2,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// What nodes make of silence, in a whole network and in a broken one.
+/// What nodes make of time-outs, in a whole network and in a broken one.
 @Suite struct TimeoutTests {
     private let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]]) {
         $0.protectionCeiling = 2 * TimeSpan.minute
@@ -24,14 +24,14 @@ import Testing
         rig.cluster.traffic.count { if case .checkRequests = $0.exchange { true } else { false } }
     }
 
-    @Test func `a healthy cluster sends no inquiries, and makes each check once`() {
+    @Test func `a healthy cluster makes no indirect checks, and runs each check once`() {
         rig.register("a", probe, "ttl=3s")
         rig.run(seconds: 20) { _ = rig["d2"].renew("a") }
         #expect(checkRequestCount == 0 && Set(rig.runs.map(\.node)).count == 1)
         #expect((10...11).contains(rig.runs.count))
     }
 
-    @Test func `an instance that is silent to all is out everywhere, with one event`() {
+    @Test func `an instance that times out at all nodes is out everywhere, with one event`() {
         rig.register("a", probe)
         rig.run(seconds: 1)
         reach()
@@ -42,7 +42,7 @@ import Testing
         #expect(events.count { $0.kind == .critical } == 1)
     }
 
-    @Test func `the witnesses rest again once the instance answers`() {
+    @Test func `indirect checks stop once the instance responds`() {
         rig.register("a", probe)
         reach()
         rig.run(seconds: 30)
@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test(arguments: [0.0, 0.7, 1.4])
-    func `what one side has concluded stays there, and a healing brings it back`(delay: Double) {
+    func `a time-out stays on its side of a partition, and ends with the partition`(delay: Double) {
         rig.register("a", probe, more: removal)
         rig.run(seconds: 1)
         rig.split(["d3"], ["d1", "d2", "e1"])
@@ -92,7 +92,7 @@ import Testing
         #expect(rig.lists("a") == everywhere)
     }
 
-    @Test func `a node that returns to the silent side first waits for the other`() {
+    @Test func `a node that first reaches the side with the time-out waits for the other side`() {
         rig.register("a", probe)
         rig.split(["d3"], ["d1", "d2", "e1"])
         rig.split(["e1"], ["d1", "d2"])
@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test(arguments: [200, 503])
-    func `evidence from the other side moves no traffic if it is outdated`(status: Int) {
+    func `an outdated result from the other side of a partition moves no traffic`(status: Int) {
         rig.results["a"] = .status(status)
         rig.register("a", "/ interval=10s failures=1")
         rig.run(seconds: 1)
@@ -122,7 +122,7 @@ import Testing
         #expect(rig.lists("a") == (isUp ? everywhere : nowhere))
     }
 
-    @Test func `a node that reaches no witness goes by what its peers have heard`() {
+    @Test func `a node that cannot reach the instance's zone goes by the results of its peers`() {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1", "e2"]])
         rig.register("a", probe)
         rig.cluster.cut("d1", "e2")
@@ -146,7 +146,7 @@ import Testing
         #expect(rig["d2"].listed == [] && rig["d1"].listed == [])
     }
 
-    @Test func `a zone that cannot be called fetches failures and silence`() {
+    @Test func `a zone that cannot be called fetches failures and time-outs`() {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
         for host in ["a", "b", "c"] { rig.register(host, probe) }
         rig.cluster.firewalls = ["d1>e1"]
@@ -175,7 +175,7 @@ import Testing
         rig.run(seconds: 8) { #expect(rig["d1"].listed == []) }
     }
 
-    @Test func `a node that was away does not doubt what the others know to be dead`() {
+    @Test func `a returning node does not fail open on instances that its peers know to be dead`() {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
         for index in 0..<5 { rig.register("h\(index)", probe) }
         rig.cluster.cut("d1", "e1")
@@ -188,7 +188,7 @@ import Testing
         #expect(rig.nodes.map(\.listed) == [["h3", "h4"], ["h3", "h4"]])
     }
 
-    @Test func `nodes of release 1.1 are sent silence as a report`() {
+    @Test func `nodes of release 1.1 are sent a time-out as a report`() {
         let hosts = ["a", "b"]
         rig.cluster.withoutIndirectChecks = ["e1"]
         rig.run(seconds: 11)
@@ -201,10 +201,10 @@ import Testing
         #expect(rig["e1"].listed == hosts)
     }
 
-    // MARK: Hiding and removal
+    // MARK: Unlisting and removal
 
     @Test(arguments: ["/ interval=2s failures=1", "ttl=2s"])
-    func `silence hides an instance, and an answer brings it back`(check: String) {
+    func `time-outs for remove_after unlist an instance until it responds`(check: String) {
         rig.register("a", check, more: removal)
         reach()
         rig.run(seconds: 9)
@@ -218,7 +218,7 @@ import Testing
         #expect(rig.nodes.allSatisfy { $0.node.healthReport.suspected == 0 })
     }
 
-    @Test func `only the owner checks a hidden instance at full pace`() {
+    @Test func `only the checking node checks an unlisted instance at full pace`() {
         rig.register("a", probe, more: removal)
         reach()
         rig.run(seconds: 20)
@@ -227,7 +227,7 @@ import Testing
         #expect(Set(rig.runs.map(\.node)).count == 1 && rig.runs.count >= 20)
     }
 
-    @Test func `silence removes after the ceiling, and only with most nodes of the zone`() {
+    @Test func `only a zone's majority removes an unreachable instance, after the ceiling`() {
         rig.register("a", probe, more: removal)
         rig.split(["d3"], ["d1", "d2", "e1"])
         reach()
@@ -281,7 +281,7 @@ import Testing
         #expect(renewed.contains(key("a")))
     }
 
-    @Test func `silence between two failures starts the time before the removal anew`() {
+    @Test func `a time-out between two failures starts the time before the removal anew`() {
         rig.results["a"] = .status(503)
         rig.register("a", probe, more: removal)
         rig.run(seconds: 5)
@@ -294,7 +294,7 @@ import Testing
         #expect(rig.states("a") == [nil, nil, nil, nil])
     }
 
-    @Test func `a removal on one side does not end a later register on the other`() {
+    @Test func `a removal on one side does not end a later registration on the other`() {
         rig.results["old"] = .failed("refuses connections")
         rig.register("a", probe, more: removal, address: "http://old:80")
         rig.split(["d3"], ["d1", "d2", "e1"])
@@ -307,7 +307,7 @@ import Testing
         #expect(rig.lists("a") == everywhere)
     }
 
-    @Test func `a new instance at the address of a hidden one removes it`() {
+    @Test func `an unlisted instance is removed when a new instance takes its address`() {
         for host in ["a", "b"] { rig.register(host, "ttl=2s", more: removal) }
         rig.run(seconds: 15)
         rig.register("c", "tcp", address: "grpc://a:80")
@@ -324,7 +324,7 @@ import Testing
         #expect(rig["d1"].held("a")?.isUnlisted == true)
     }
 
-    @Test func `another app on another machine cannot remove a hidden instance`() {
+    @Test func `another app on another machine cannot remove an unlisted instance`() {
         rig.register("a", "ttl=2s", more: removal)
         rig.run(seconds: 15)
         var registration = Registration(
@@ -334,7 +334,7 @@ import Testing
         #expect(rig["d1"].held("a")?.isUnlisted == true)
     }
 
-    @Test func `a starting node never lists what is silent`() {
+    @Test func `a starting node does not list an instance that its peers know to be unreachable`() {
         rig.register("a", probe)
         reach()
         rig.run(seconds: 5)
@@ -351,7 +351,7 @@ import Testing
 
     private func allowProbes() { for node in rig.nodes { node.allowProbes() } }
 
-    @Test func `a port that was open and refuses is critical until it accepts, at any owner`()
+    @Test func `a port that was open and refuses is failing until it accepts, whoever checks it`()
         throws
     {
         allowProbes()
@@ -369,9 +369,9 @@ import Testing
 
     @Test func `a port that was never open counts for nothing`() {
         allowProbes()
-        rig.results = ["closed": refused, "silent": .timedOut("does not answer")]
-        for host in ["closed", "silent"] { rig.register(host) }
-        rig.run(seconds: 100) { #expect(rig["d1"].listed == ["closed", "silent"]) }
+        rig.results = ["closed": refused, "lost": .timedOut("does not answer")]
+        for host in ["closed", "lost"] { rig.register(host) }
+        rig.run(seconds: 100) { #expect(rig["d1"].listed == ["closed", "lost"]) }
     }
 
     @Test func `without crash detection no port is probed`() {

@@ -22,7 +22,7 @@ import Testing
         }
     }
 
-    @Test func `a protection begins as soon as a new node may evict`() {
+    @Test func `self-preservation begins as soon as a new node may evict`() {
         let node = TestNode()
         let hosts = (1...10).map { "h\($0)" }
         for host in hosts { _ = node.register(host) }
@@ -72,7 +72,7 @@ import Testing
         #expect(test.take(id)?.view?.hosts.contains("dead") == false)
     }
 
-    @Test func `what another node heard of long ago is late again in time`() {
+    @Test func `an instance with an old heartbeat at another node is overdue again in time`() {
         let test = TestNode()
         _ = test.register("h1")
         test.wait(61 * TimeSpan.second)
@@ -109,7 +109,7 @@ import Testing
         #expect(evicted(test).map(\.host) == ["dead"])
     }
 
-    @Test func `when all fall silent nobody is evicted for an hour, then at 15 % a minute`() {
+    @Test func `when all heartbeats stop, evictions wait an hour, then run at 15 % a minute`() {
         let test = TestNode()
         for host in 0..<100 { _ = test.register("h\(host)") }
         test.wait(59 * TimeSpan.minute)
@@ -169,7 +169,7 @@ import Testing
         #expect(!left.isEmpty)
     }
 
-    @Test func `protection ends when the silent ones renew again`() {
+    @Test func `self-preservation ends when the overdue instances renew again`() {
         let test = TestNode()
         let hosts = (0..<20).map { "h\($0)" }
         for host in hosts { _ = test.register(host) }
@@ -180,7 +180,7 @@ import Testing
         #expect(evicted(test).isEmpty)
     }
 
-    @Test func `an evicted instance may come back by a peer that still hears of it`() {
+    @Test func `an evicted instance may come back by a peer that still gets its heartbeats`() {
         let test = TestNode()
         let hosts = (0..<20).map { "h\($0)" }
         let version = test.now.version
@@ -236,7 +236,7 @@ import Testing
     }
 
     /// Defect: the first instance in the queue held up those behind it whose time had come.
-    @Test func `the ceiling of protection holds for every instance after a restart`() {
+    @Test func `the ceiling of self-preservation holds for every instance after a restart`() {
         let test = TestNode()
         for host in 0..<10 { _ = test.register("young\(host)") }
         // Another node tells what it holds, in the order of its parts.
@@ -253,7 +253,8 @@ import Testing
         }
     }
 
-    /// Defect: each check walked all zones with a silent instance, and clients choose their names.
+    /// Defect: each check walked all zones with an overdue instance, and clients choose their
+    /// names.
     @Test func `beyond a thousand names of zones the rest counts as one`() {
         let test = TestNode()
         var batch = Batch()
@@ -271,7 +272,7 @@ import Testing
         #expect(zones == ["(other zones)"])
     }
 
-    @Test func `one silent instance is found among hundreds of zones`() {
+    @Test func `one overdue instance is found among hundreds of zones`() {
         let test = TestNode()
         let zones = (0..<300).map { "z\($0)" }
         for (app, zone) in zones.enumerated() { _ = test.register("h", app: "\(app)", zone: zone) }

@@ -57,7 +57,7 @@ import Testing
         #expect(node.listed.count == 6 && node.renew("db0")?.code == 0)
     }
 
-    @Test func `a lifetime can change with a register`() {
+    @Test func `a lifetime can change with a registration`() {
         let node = started()
         _ = node.register("a")
         _ = node.register("a", metadata: permanent)
@@ -108,7 +108,7 @@ import Testing
                 == second.version)
     }
 
-    @Test func `permanent instances and their health outlast any downtime`() {
+    @Test func `permanent instances and their health outlast a downtime of 400 days`() {
         let rig = CheckRig()
         rig.results["sick"] = .status(500)
         rig.register("db")
@@ -120,7 +120,7 @@ import Testing
         #expect(next.isProtectedAtStart, "the other instances are still missing")
     }
 
-    @Test func `the store does not keep the silence of a long lease that was renewed since`() {
+    @Test func `the store does not keep the age of a long lease that was renewed since`() {
         let node = TestNode { $0.hasStore = true }
         node.send { _, _ in .started }
         _ = node.register("a", metadata: [("discovery.lease", "1h")])
@@ -158,7 +158,7 @@ import Testing
         #expect(next.held("a")?.status == .up)
     }
 
-    @Test func `the time in which an instance was silent goes on over a restart`() throws {
+    @Test func `the time without a heartbeat goes on over a restart`() throws {
         let rig = CheckRig()
         rig.register("a", "ttl=3s")
         rig.run(seconds: 5)
@@ -167,7 +167,7 @@ import Testing
         #expect(next.now.monotonic - since > 2 * TimeSpan.minute)
     }
 
-    @Test func `a hidden instance stays hidden over a restart, until it renews`() {
+    @Test func `an unlisted instance stays unlisted over a restart, until it renews`() {
         let rig = CheckRig()
         rig.register("a", "ttl=3s", more: [(Declarations.removeAfterKey, "5s")])
         rig.run(seconds: 10)
@@ -179,7 +179,7 @@ import Testing
         #expect(next.held("a")?.status == .up && next.held("a")?.isUnlisted == false)
     }
 
-    @Test func `the cancel of a permanent instance keeps an old copy out for 30 days`() throws {
+    @Test func `deregistering a permanent instance keeps an old record out for 30 days`() throws {
         let node = started()
         _ = node.register("db", metadata: permanent)
         let held = node.node.records.record(of: key("db"), at: node.now.monotonic)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// Silent instances that newer ones have replaced, and those that only look alike.
+/// Overdue instances that newer instances have replaced, and cases that only look alike.
 @Suite struct SuccessorTests {
     /// A node whose clients renew every 30 s while they are in `alive`.
     private final class Fleet {
@@ -36,7 +36,7 @@ import Testing
             }
         }
 
-        /// The hosts of the app a moment after the leases of the silenced ones have ended.
+        /// The hosts of the app a moment after the leases of the stopped instances have ended.
         func hostsAfterLease() -> [String] {
             run(seconds: 90)
             test.wait(2 * TimeSpan.second)
@@ -205,7 +205,7 @@ import Testing
         #expect(fleet.test.node.expectedCount == 4)
     }
 
-    @Test func `instances added during a partition replace none that a missed peer heard`() {
+    @Test func `instances added during a partition replace none that renews on the other side`() {
         let cluster = TestCluster()
         let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
         var alive = ["far1": 1, "far2": 1, "near": 0]

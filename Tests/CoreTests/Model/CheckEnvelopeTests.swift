@@ -81,9 +81,9 @@ import Testing
         for index in 0..<20 { rig.register("h\(index)", Self.post, at: "e1") }
         rig.run(seconds: 3)
         // The rig's earlier nodes differ only in what they announce: their runs do not count.
-        let owner = earlier.contains("d3") ? "e1" : "d3"
+        let checking = earlier.contains("d3") ? "e1" : "d3"
         let runs = rig.runs.filter { !earlier.contains($0.node) }
-        #expect(Set(runs.map(\.node)) == [owner])
-        #expect(rig[owner].node.checks.table.ownCheckCount == 20)
+        #expect(Set(runs.map(\.node)) == [checking])
+        #expect(rig[checking].node.checks.table.ownCheckCount == 20)
     }
 }

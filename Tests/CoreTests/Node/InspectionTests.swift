@@ -15,7 +15,7 @@ struct InspectionTests {
         return (inspection, view)
     }
 
-    @Test func `the page of one app gets no other app, and waits for no copy`() throws {
+    @Test func `the page of one app gets no other app, and waits for no full view`() throws {
         _ = (node.register("h1"), node.register("h2", app: "other"))
         node.wait(TimeSpan.second)
         for _ in 0..<2 {

@@ -16,7 +16,7 @@ struct MergeTests {
             status: Bool.random(using: &random) ? .up : .waiting)
     }
 
-    /// `isBilibili`: as a Go node tells it, write by write.
+    /// `isBilibili`: as a bilibili node tells it, write by write.
     private func apply(_ records: [Record], isBilibili: Bool) -> String {
         let test = TestNode()
         for record in records {
@@ -54,9 +54,9 @@ struct MergeTests {
         }
     }
 
-    /// Defect: the cancel came from a node whose clock was ahead. The client, which had registered
-    /// again long after, was gone until its next renewal.
-    @Test func `an older cancel with a newer version does not undo a register`() {
+    /// Defect: the deregistration came from a node whose clock was ahead. The client, which had
+    /// registered again long after, was gone until its next renewal.
+    @Test func `an older deregistration with a newer version does not undo a registration`() {
         for (age, isUndone) in [(TimeSpan.minute, false), (TimeSpan.second, true)] {
             let node = TestNode()
             node.announce("127.0.0.1:7171")
@@ -76,7 +76,7 @@ struct MergeTests {
         }
     }
 
-    @Test func `a cancel is heard though the clock was set back since the register`() {
+    @Test func `a deregistration applies though the clock was set back since the registration`() {
         let node = TestNode()
         node.announce("127.0.0.1:7171")
         _ = node.register("h1")
@@ -86,7 +86,7 @@ struct MergeTests {
         #expect(node.hosts() == [])
     }
 
-    @Test func `a cancel that is passed on is remembered no longer than where it was made`() {
+    @Test func `a relayed deregistration is remembered no longer than where it was made`() {
         let node = TestNode()
         let age = node.node.settings.tombstoneLifetime - 10 * TimeSpan.second
         let version = node.now.version

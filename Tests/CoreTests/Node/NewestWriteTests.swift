@@ -3,11 +3,11 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// A register that only one side of a partition has taken.
+/// A registration that only one side of a partition has taken.
 @Suite struct NewestWriteTests {
     private let rig = CheckRig(["sh001": ["d1", "d2"]])
 
-    /// The client registers a new address at d1, of which d2 does not hear.
+    /// The client registers a new address at d1, and the write does not reach d2.
     init() {
         rig.run(seconds: 90)
         rig.register("a", lease: "6s", more: [("old", "1")], address: "http://old:80")
@@ -59,7 +59,7 @@ import Testing
         #expect(held?.content.value(for: "weight") == weight.value[...])
     }
 
-    @Test func `a later cancel wins`() {
+    @Test func `a later deregistration wins`() {
         renewAtOtherNode(seconds: 10)
         _ = rig["d2"].cancel("a")
         rig.cluster.cuts = []

@@ -3,7 +3,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// Maintenance, overrides and cancels, and the writes that have missed them.
+/// Maintenance, overrides and deregistrations, and the writes that have missed them.
 @Suite struct OperatorActionTests {
     private let rig = CheckRig(["sh001": ["d1", "d2"]])
     private let ids = [(ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "10.0.0.1")]
@@ -53,8 +53,9 @@ import Testing
     private var causes: [[Cause]?] { rig.nodes.map { $0.held("a")?.availability.causes } }
 
     @Test(arguments: OperatorActions.Kind.allCases, [false, true])
-    func `an order and its end outlast a later write`(kind: OperatorActions.Kind, isRegister: Bool)
-    {
+    func `an operator action and its end outlast a later write`(
+        kind: OperatorActions.Kind, isRegister: Bool
+    ) {
         let cause: Cause = kind == .maintenance ? .maintenance : .override
         register(at: "d1")
         for value in ["DOWN", nil] {
@@ -84,7 +85,7 @@ import Testing
         #expect(causes == [[], []])
     }
 
-    @Test func `orders of two kinds on two sides both hold, and hide no status of the client`() {
+    @Test func `actions of two kinds on two sides both hold, and mask no status of the client`() {
         register(at: "d1")
         report(.waiting, at: "d1")
         rig.split(["d1"], ["d2"])
@@ -96,7 +97,7 @@ import Testing
         #expect(causes == [[.client], [.client]])
     }
 
-    @Test func `the end of an order counts at a node that has not heard of the order`() {
+    @Test func `the end of an operator action counts at a node that has missed its start`() {
         register(at: "d1")
         rig.split(["d1"], ["d2"])
         operatorAction(.maintenance, "disk", at: "d1")
@@ -106,7 +107,7 @@ import Testing
         #expect(causes == [[], []])
     }
 
-    @Test func `an override outlasts an eviction, but not a cancel`() {
+    @Test func `an override outlasts an eviction, but not a deregistration`() {
         register(at: "d1", lease: "9s")
         operatorAction(.override, "DOWN", at: "d1")
         rig.run(seconds: 100)
@@ -145,7 +146,7 @@ import Testing
         #expect(causes == [[], []])
     }
 
-    @Test func `a report does not bring back a service whose cancel it has missed`() {
+    @Test func `a report does not bring back a service whose deregistration it has missed`() {
         register(at: "d1")
         rig.split(["d1"], ["d2"])
         _ = rig["d1"].cancelling("a")
@@ -156,7 +157,7 @@ import Testing
     }
 
     @Test(arguments: [(["*"], true), (["a.*"], true), (["c.d", "a.b"], true), (["a.c*"], false)])
-    func `a cancel by ID reaches what its node has not heard of`(scopes: [String], isGone: Bool) {
+    func `a deregistration by ID reaches what its node lacks`(scopes: [String], isGone: Bool) {
         rig.split(["d1"], ["d2"])
         register(at: "d1")
         deregister(at: "d2", scopes: scopes)
@@ -188,7 +189,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a cancel outbids a set only for the sake of release 1.1`(isMixed: Bool) throws {
+    func `a deregistration outbids an update only beside release 1.1`(isMixed: Bool) throws {
         let cluster = TestCluster()
         (cluster.current, cluster.withoutIndirectChecks) = (["d1", "d2"], isMixed ? ["d2"] : [])
         let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
@@ -205,7 +206,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `orders and a drain follow a service to its new address`(isSplit: Bool) {
+    func `a maintenance and a drain follow a service to its new address`(isSplit: Bool) {
         register(at: "d1")
         if isSplit { rig.split(["d1"], ["d2"]) }
         operatorAction(.maintenance, "disk", at: "d1")
@@ -241,7 +242,7 @@ import Testing
     }
 
     @Test(arguments: [0, TimeSpan.millisecond])
-    func `a cancel may arrive before the register that made it`(pause: TimeSpan) {
+    func `a moved service's tombstone may arrive before its new registration`(pause: TimeSpan) {
         let node = TestNode()
         _ = node.register("a", metadata: ids)
         let entry = OperatorActions.Kind.maintenance.entry(Array("disk".utf8))
@@ -255,7 +256,7 @@ import Testing
             Record(key: key("a"), version: node.now.version, kind: .cancelled),
             Record(key: key("b"), version: RecordVersion(at: time), kind: .instance(state)),
         ])
-        // After a pause, the cancel was a deregister.
+        // After a pause, the tombstone stands for a deregistration.
         #expect(node.held("b")?.availability.causes == (pause == 0 ? [.maintenance] : []))
     }
 
@@ -271,7 +272,7 @@ import Testing
         #expect(found.map(\.absentKeys.first) == [key("a"), key("b", zone: "sh002")])
     }
 
-    @Test func `a register after a cancel by ID stays, also if its node's clock is behind`() {
+    @Test func `a registration after a deregistration by ID stays, also if its clock is behind`() {
         let cluster = TestCluster()
         let nodes = [("d1", TimeSpan.minute), ("d2", 0)].map {
             cluster.start($0, seeds: ["d1", "d2"], skew: $1)
@@ -289,7 +290,7 @@ import Testing
         #expect(nodes.map { $0.hosts() } == [["a"], ["a"]])
     }
 
-    @Test func `while a peer is missed, a cancel is kept by name and an undrain is refused`() {
+    @Test func `with a peer unreachable, a deregistration is kept by name, an undrain refused`() {
         rig.split(["d1"], ["d2"])
         register(at: "d1")
         rig.run(seconds: 15)
@@ -299,7 +300,7 @@ import Testing
         #expect(causes == [nil, nil])
     }
 
-    @Test func `a record of release 1.1 gives and ends orders by its metadata`() throws {
+    @Test func `a record of release 1.1 starts and ends operator actions by its metadata`() throws {
         let node = TestNode()
         func hear(_ lead: TimeSpan, _ status: InstanceStatus, _ metadata: [(String, String)]) {
             let content = content(metadata: metadata)
@@ -320,7 +321,7 @@ import Testing
         #expect(node.held("a")?.availability.causes == [])
     }
 
-    @Test func `a drain that a Go node's set has undone is sent twice`() {
+    @Test func `a drain that an update at a bilibili node has undone is sent twice`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
@@ -334,7 +335,7 @@ import Testing
         cluster.wait(2 * TimeSpan.second)
         #expect(bilibili.records.map { $0.state?.statusForBilibili } == [.waiting, .waiting])
         #expect(bilibili.records.allSatisfy { $0.state?.listeningFor != nil })
-        // The Go node has missed both, and goes on renewing its own version.
+        // The bilibili node has missed both, and goes on renewing its own version.
         cluster.wait(40 * TimeSpan.second)
         bilibili.forget()
         #expect(node.renew("a", sender: .ownZone, version: 1)?.code == -409)
@@ -342,7 +343,7 @@ import Testing
         #expect(bilibili.records.map(\.age) == [0])
     }
 
-    @Test func `a Go node is told of an evacuation again once the last earlier release has gone`() {
+    @Test func `a bilibili node is told of an evacuation again once no earlier release is left`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "d2", "g1"])

@@ -71,7 +71,7 @@ import Testing
         #expect(rig.nodes.allSatisfy { $0.held("a")?.actions.override == Array(statuses[1].utf8) })
     }
 
-    @Test func `an own report of UP ends an override, and an override of UP hides no failure`() {
+    @Test func `an own report of UP ends an override, and an override of UP masks no failure`() {
         register(at: "d1")
         operatorAction(.override, "OUT_OF_SERVICE", at: "d1")
         report(own: "UP", at: "d2")

@@ -58,9 +58,9 @@ private func leases(slots: UInt32) -> Leases {
     }
 
     @Test(arguments: [(UInt32(1), true), (5, false)])
-    func `a lapsed instance is evicted unless many are late`(silent: UInt32, isEvicted: Bool) {
+    func `a lapsed instance is evicted unless many are overdue`(overdue: UInt32, isEvicted: Bool) {
         var (leases, notes) = (leases(slots: 10), [Effect]())
-        for slot in silent..<10 { leases.renew(Slot(slot), at: instant(80)) }
+        for slot in overdue..<10 { leases.renew(Slot(slot), at: instant(80)) }
         leases.check(at: instant(91), notes: &notes)
         let evicted = leases.nextEviction(at: instant(91))
         #expect((evicted == 0) == isEvicted && leases.isSelfPreserving != isEvicted)
@@ -88,7 +88,7 @@ private func leases(slots: UInt32) -> Leases {
         #expect(pauses.age(of: .ticked, at: instant(41)) == 0)
     }
 
-    @Test func `an evicted instance returns only if its client has been heard since`() {
+    @Test func `an evicted instance returns only if its client has sent a heartbeat since`() {
         var removals = Removals(settings: NodeSettings(), hashSeed: 1)
         removals.addEviction(key("a"), version: 5, last: nil, at: instant(100))
         let admissions = [10, 95].map {
@@ -144,7 +144,7 @@ private func leases(slots: UInt32) -> Leases {
         #expect(probe(.refused(port: 80), at: 4) == .portRefuses(80))
     }
 
-    @Test func `a failing check is shown, stored and replicated by the owner of the monitor`() {
+    @Test func `a failing check is shown, stored and replicated by the monitor's caller`() {
         var monitor = HealthMonitor(
             id: NodeID(1), settings: NodeSettings(), hashSeed: 1, now: instant(0))
         monitor.announce("d1:1")
@@ -174,7 +174,7 @@ private func leases(slots: UInt32) -> Leases {
             actions == ["persist", "critical: http://h/ answers 503, seen by d1:1", "replicate"])
     }
 
-    @Test func `Go nodes are not shown the last instance of an app as out`() {
+    @Test func `bilibili nodes are not shown the last instance of an app as out`() {
         var draft = registry("a")[0].draft
         draft.conditions.crash = Health(.critical, reason: .none, observer: [], since: 1)
         func isOut(_ registry: Registry, _ gaps: Gaps) -> Bool {
@@ -219,7 +219,7 @@ private func leases(slots: UInt32) -> Leases {
         #expect(registry.appCount == 0)
     }
 
-    @Test func `after an empty start, a client that knows more silences the node for a minute`() {
+    @Test func `after an empty start, a client's timestamp holds back empty lists for a minute`() {
         var readiness = Readiness(settings: NodeSettings(), at: step(at: 0).moment)
         #expect(!readiness.withholdsEmpty(at: instant(1)))
         readiness.noteChangesWanted(by: 0)

@@ -34,7 +34,7 @@ struct SetTests {
         #expect(test.fetch()?.view?.hosts == ["h2"])
     }
 
-    @Test func `metadata cannot grow without bound by one set after the other`() {
+    @Test func `metadata cannot grow without bound by one update after the other`() {
         let test = TestNode { $0.metadataBytesMax = 2_000 }
         _ = test.register("h1")
         var refused = 0
@@ -77,7 +77,7 @@ struct SetTests {
         #expect(second.instances[0].version == version && second.instances[0].status == .waiting)
     }
 
-    @Test func `a set older than the instance changes nothing`() throws {
+    @Test func `an update older than the instance changes nothing`() throws {
         let test = TestNode()
         _ = test.register("h1")
         let stale = test.now.version - TimeSpan.second
@@ -93,8 +93,8 @@ struct SetTests {
         return SetRequest.Change(key: key(host), metadata: .merged([entry]))
     }
 
-    /// Defect: a `set` that named one host a thousand times kept everybody waiting for 0.2 s.
-    @Test func `a set names each host once`() throws {
+    /// Defect: an update that named one host a thousand times kept everybody waiting for 0.2 s.
+    @Test func `an update names each host once`() throws {
         let test = TestNode()
         _ = test.register("h1", metadata: [("a", "1")])
         #expect(test.set([merging("h1", "b"), merging("h1", "c")])?.code == -400)
@@ -102,7 +102,7 @@ struct SetTests {
         #expect(after.instances[0].metadata == ["a": "1"])
     }
 
-    @Test func `a set changes instances with a few megabytes at most`() {
+    @Test func `an update changes instances with a few megabytes at most`() {
         let test = TestNode()
         let hosts = (0..<100).map { "h\($0)" }
         let value = String(repeating: "x", count: 50_000)
@@ -114,7 +114,7 @@ struct SetTests {
         #expect(test.set(Array(statuses.prefix(70)))?.code == 0)
     }
 
-    @Test func `large sets are spread over steps, and renewals get in between`() {
+    @Test func `large updates are spread over steps, and renewals get in between`() {
         let test = TestNode()
         let hosts = (0..<20).map { "h\($0)" }
         let value = String(repeating: "x", count: 50_000)

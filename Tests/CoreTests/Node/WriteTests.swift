@@ -154,7 +154,8 @@ import Testing
         #expect(test.hosts() == ["h4"])
     }
 
-    /// Defect: who registered and cancelled without end made a node forget everybody's cancels.
+    /// Defect: a client that registered and deregistered without end made a node forget everybody's
+    /// deregistrations.
     @Test func `an application that comes and goes displaces its own tombstones`() {
         let test = TestNode { $0.tombstonesMax = 100 }
         let version = test.now.version
@@ -202,8 +203,9 @@ import Testing
         #expect(test.register("small")?.code == 0)
     }
 
-    /// Defect: each cancel counted, also of the same instance, and pushed out those of others.
-    @Test func `one instance that comes and goes does not make a node forget other cancels`() {
+    /// Defect: each deregistration counted, also of the same instance, and pushed out those of
+    /// others.
+    @Test func `an instance that comes and goes makes a node forget no other deregistration`() {
         let test = TestNode { $0.tombstonesMax = 10 }
         let version = test.now.version
         _ = test.register("gone")
@@ -218,7 +220,7 @@ import Testing
         #expect(test.hosts() == [])
     }
 
-    /// Defect: only dropped cancels were thought of.
+    /// Defect: only dropped deregistrations were thought of.
     @Test func `what may have been evicted comes back only if it has renewed since`() {
         let test = TestNode { $0.tombstonesMax = 10 }
         let version = test.now.version
@@ -236,8 +238,8 @@ import Testing
         #expect(test.hosts(app: "app0") == ["dead"])
     }
 
-    /// Defect: it was the time of the last register, if that came by a Go node.
-    @Test func `a register that another node passes on keeps up_timestamp`() {
+    /// Defect: it was the time of the last registration, if that came by a bilibili node.
+    @Test func `a registration that another node passes on keeps up_timestamp`() {
         let test = TestNode()
         _ = test.register("h1", sender: .ownZone, version: test.now.version)
         let upSince = test.held("h1")?.upSince
@@ -247,7 +249,7 @@ import Testing
         #expect(test.held("h1")?.upSince == upSince)
     }
 
-    @Test func `a cancel older than the registration does not remove it`() {
+    @Test func `a deregistration older than the registration does not remove it`() {
         let test = TestNode()
         _ = test.register("h1")
         #expect(
@@ -257,14 +259,14 @@ import Testing
         #expect(test.hosts() == ["h1"])
     }
 
-    @Test func `a cancel without a version, as Go nodes send it, applies at once`() {
+    @Test func `a deregistration without a version, as bilibili nodes send it, applies at once`() {
         let test = TestNode()
         _ = test.register("h1")
         #expect(test.cancel("h1", sender: .ownZone)?.code == 0)
         #expect(test.hosts() == [])
     }
 
-    @Test func `a cancel that overtakes its registration wins`() {
+    @Test func `a deregistration that overtakes its registration wins`() {
         let test = TestNode()
         #expect(test.cancel("h1", sender: .ownZone, version: test.now.version)?.code == -404)
         _ = test.register("h1", sender: .ownZone, version: test.now.version - 1)

@@ -71,24 +71,24 @@ import Testing
 
     /// The store is too young for a review; the removal is remembered; it is forgotten.
     @Test(arguments: [(0, 0), (1, 2), (34, 35)])
-    func `a removal outlives the node that has been copied`(removed: Int, stored: Int) {
+    func `a removal outlives the node that has transferred it`(removed: Int, stored: Int) {
         start(
             "d2",
             cluster.store(
                 days: 0, [cluster.instance("kept"), cluster.tombstone("gone", days: removed)]))
-        let copy = start("d1", nil)
+        let synced = start("d1", nil)
         cluster.kill("d2")
         start(
             "d2", cluster.store(days: stored, [cluster.instance("kept"), cluster.instance("gone")]))
-        #expect(copy.hosts() == ["kept"])
+        #expect(synced.hosts() == ["kept"])
     }
 
-    @Test func `the copy of an empty node keeps no store out`() {
+    @Test func `a transfer from an empty node keeps no store out`() {
         start("d2", nil)
-        let copy = start("d1", nil)
+        let synced = start("d1", nil)
         cluster.kill("d2")
         start("d2", cluster.store(days: 1, [cluster.instance("db")]))
-        #expect(copy.hosts() == ["db"])
+        #expect(synced.hosts() == ["db"])
     }
 
     @Test func `a peer that has missed a forgotten removal does not vouch for a store`() {
@@ -231,7 +231,7 @@ import Testing
         #expect(node.saves.flatMap(\.rows).isEmpty)
     }
 
-    @Test func `a stop owes the store the writes of clients, and no copies`() {
+    @Test func `a stop owes the store the writes of clients, and no transferred records`() {
         let first = start("d1", nil)
         for host in 0..<3_000 { _ = first.registering("h\(host)") }
         let second = start("d2", nil)

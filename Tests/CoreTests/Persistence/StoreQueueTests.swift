@@ -4,7 +4,7 @@ import Testing
 
 /// What a node writes to its store, and what the next start makes of it.
 @Suite struct StoreQueueTests {
-    @Test func `restored cancels end by their age, not in the order of the store`() {
+    @Test func `restored deregistrations end by their age, not in the order of the store`() {
         let first = StoredNode()
         for host in 0..<10 {
             _ = first.node.register("h\(host)")
@@ -16,7 +16,7 @@ import Testing
         #expect(second.node.node.tombstoneCount == 5)
     }
 
-    @Test func `a restarted node has its instances at once, and its cancels`() {
+    @Test func `a restarted node has its instances at once, and its deregistrations`() {
         let first = StoredNode()
         _ = first.node.register("h1", metadata: [("weight", "3")])
         _ = first.node.register("h2")
@@ -32,7 +32,7 @@ import Testing
         #expect(second.node.hosts() == ["h1"])
     }
 
-    @Test func `a renewal is not written, but the silence of a late instance is`() throws {
+    @Test func `a renewal is not written, but the age of an overdue instance is`() throws {
         let stored = StoredNode()
         _ = stored.node.register("h1")
         _ = stored.node.register("h2")
@@ -52,7 +52,7 @@ import Testing
         #expect(try #require(stored.rows[key("h2")]).heard == nil)
     }
 
-    @Test func `a start writes only the instances that then stay silent`() {
+    @Test func `a start writes only the instances that then send no heartbeat`() {
         let first = StoredNode()
         for host in 1...10 { _ = first.node.register("h\(host)") }
         first.write()
@@ -82,7 +82,7 @@ import Testing
         #expect(second.rows[key("h1")]?.record?.kind == .evicted)
     }
 
-    @Test func `a restart warns of no silence that it has caused itself`() {
+    @Test func `a restart warns of no missing heartbeats that it has caused itself`() {
         let first = StoredNode()
         for host in 1...10 { _ = first.node.register("h\(host)") }
         first.write()
@@ -111,7 +111,7 @@ import Testing
         first.write()
         let second = StoredNode(after: first, clockStep: -TimeSpan.hour)
         #expect(second.node.hosts() == ["h1"])
-        // How long the client has been silent is unknown, so a node that asks is not told that it
+        // The age of the last heartbeat is unknown, so a node that asks is not told that the client
         // has just renewed.
         var question = Changes(isSameZone: true)
         question.renew(
@@ -164,8 +164,8 @@ import Testing
     }
 
     /// Defect: living instances were taken for forgotten ones, because the node had forgotten
-    /// cancels when it came to them.
-    @Test func `a node with more cancels than it may remember restores every instance`() {
+    /// deregistrations when it came to them.
+    @Test func `a node with more deregistrations than it may remember restores every instance`() {
         var rows: [Transaction.Row] = []
         let now = TestNode.start
         for number in 10..<30 {
@@ -338,7 +338,7 @@ import Testing
         #expect(stored.rows.isEmpty)
     }
 
-    @Test func `a forgotten cancel leaves the store too`() {
+    @Test func `a forgotten deregistration leaves the store too`() {
         let stored = StoredNode()
         _ = stored.node.register("h1")
         _ = stored.node.cancel("h1")

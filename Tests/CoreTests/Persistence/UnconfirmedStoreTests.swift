@@ -79,16 +79,16 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a copy of an unconfirmed store is no history`(hasStore: Bool) {
+    func `a transfer from an unconfirmed store is no history`(hasStore: Bool) {
         let first = start("d1", recent)
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         let late = start("d3", old)
-        let copy = start("d2", nil, hasStore: hasStore)
+        let synced = start("d2", nil, hasStore: hasStore)
         cluster.wait(3 * TimeSpan.minute)
-        #expect(copy.hosts() == ["gone", "kept"])
+        #expect(synced.hosts() == ["gone", "kept"])
         cluster.cuts = ["d1>d3", "d3>d1"]
         cluster.wait(40 * TimeSpan.second)
-        #expect([first, copy, late].allSatisfy { $0.hosts() == ["kept"] })
+        #expect([first, synced, late].allSatisfy { $0.hosts() == ["kept"] })
     }
 
     @Test func `two old stores do not confirm each other`() {

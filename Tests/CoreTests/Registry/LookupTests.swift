@@ -90,7 +90,7 @@ import Testing
         #expect(find(from: "10.0.0.1") == "sh001/a")
     }
 
-    @Test func `a register replaces what its machine has at other addresses, unless probed`() {
+    @Test func `a registration replaces what its machine has at other addresses, unless probed`() {
         register("own", hosts: "10.0.0.1")
         register("moved", hosts: "10.0.0.2\n10.0.0.1")
         register("foreign", hosts: "10.0.0.1\n10.0.0.9")
@@ -104,7 +104,7 @@ import Testing
         #expect(lookUp(from: "10.0.0.1").hasSiblings && !lookUp(from: "10.0.0.2").hasSiblings)
     }
 
-    @Test func `a dead predecessor at the caller's address does not hide its successor`() {
+    @Test func `a dead predecessor at the caller's address does not mask its successor`() {
         for host in ["old", "new"] {
             let metadata = [
                 (ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "\(host)\n10.0.0.1"),
@@ -148,7 +148,7 @@ import Testing
         #expect(find(from: "10.0.0.9", .heartbeat) == "sh001/a")
     }
 
-    @Test func `of two registers for one host the later counts, among the apps admitted`() {
+    @Test func `of two registrations for one host the later counts, among the apps admitted`() {
         register("a", hosts: "10.0.0.1")
         register("a", zone: "sh002", hosts: "10.0.0.1")
         register("thief", app: "c.d", hosts: "10.0.0.1")
@@ -180,7 +180,7 @@ import Testing
         #expect(spelling("shop") == nil)
     }
 
-    @Test func `a register cancels the instance that it replaces, unless it is refused`() {
+    @Test func `a registration removes the instance that it replaces, unless it is refused`() {
         func register(_ metadata: [(String, String)]) -> Int? {
             var registration = Registration(
                 key: key("a", app: "c.d"), content: content(metadata: metadata), status: .up)

@@ -78,7 +78,7 @@ struct OutboxTests {
         #expect(keys(outbox).count == held.count && Set(keys(outbox)) == held)
     }
 
-    @Test func `a peer that takes the place of another one is told what both were to hear`() {
+    @Test func `a peer that takes the place of another one is sent what both were to get`() {
         var (one, other) = (Outbox(), Outbox())
         one.append(key("h1"), waiting: [1], since: 10)
         other.append(key("h2"), since: 5)
@@ -123,10 +123,10 @@ struct OutboxTests {
 
     @Test func `a write that makes an outbox overflow waits for nobody`() {
         let cluster = TestCluster()
-        let silent = cluster.record("d2")
+        let hanging = cluster.record("d2")
         let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.outboxMax = 20 }
         cluster.wait(TimeSpan.second)
-        silent.answer = { _ in nil }
+        hanging.answer = { _ in nil }
         let requests = (0..<22).map { node.registering("h\($0)") }
         cluster.settle()
         #expect(node.take(requests[0]) == nil, "on its way")

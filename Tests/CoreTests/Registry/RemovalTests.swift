@@ -2,7 +2,7 @@ import DiscoveryCore
 import TestSupport
 import Testing
 
-/// What keeps the dead dead, and the living alive, where nodes have not heard the same.
+/// What keeps the dead dead, and the living alive, where nodes have got different heartbeats.
 struct RemovalTests {
     private let seeds = ["d1", "d2", "d3"]
 
@@ -17,7 +17,7 @@ struct RemovalTests {
 
     // MARK: What comes back
 
-    @Test func `a register is newer than what was evicted here, by whatever clock`() {
+    @Test func `a registration is newer than what was evicted here, by whatever clock`() {
         let node = TestNode()
         let ahead = node.now.wall + 300 * TimeSpan.second
         node.hear([record("h1", version: RecordVersion(at: ahead))])
@@ -32,7 +32,7 @@ struct RemovalTests {
         #expect(answer.allSatisfy { $0.version.time > ahead })
     }
 
-    @Test func `what ran out comes back only if somebody has heard of its client since`() {
+    @Test func `an evicted instance comes back only if some node has got a heartbeat since`() {
         let node = TestNode()
         let version = node.now.version
         node.hear([record("h1", version: version)])
@@ -41,10 +41,10 @@ struct RemovalTests {
         for age in [20 * TimeSpan.minute, 70 * TimeSpan.second] {
             for version in [version - 1, version, version + 1] {
                 node.hear([record("h1", version: version, age: age)])
-                #expect(node.hosts() == [], "silent for \(age / TimeSpan.second) s")
+                #expect(node.hosts() == [], "no heartbeat for \(age / TimeSpan.second) s")
             }
         }
-        // A node whose clock was set back cannot tell when it heard of the client.
+        // A node whose clock was set back cannot tell when it got the last heartbeat.
         node.hear([record("h1", version: version, age: -TimeSpan.hour)])
         #expect(node.hosts() == [])
         node.hear([record("h1", version: version - 1, age: TimeSpan.second)])

@@ -41,7 +41,7 @@ import Testing
         #expect(Availability(.up, conditions).warning == nil)
     }
 
-    @Test func `consumers see the evidence only of an instance that its client has left up`() {
+    @Test func `consumers see the failure only of an instance that its client has left up`() {
         var conditions = Conditions()
         conditions.crash = Self.health(.critical)
         let mark = instance(.up, conditions).shown.value(for: Health.markKey) ?? []

@@ -41,7 +41,7 @@ import Testing
         #expect(failOpen(heard: [9, 9, 9], lost: 1, percent: 100).lists(candidate()))
     }
 
-    @Test func `instances that have not been heard since keep a time-out in, and let none in`() {
+    @Test func `without newer heartbeats an app fails open, but relists no instance`() {
         let app = failOpen(heard: [9, 4, 4, 4], lost: 4)
         #expect(app.lists(candidate()) && !app.lists(candidate(isOut: true)))
     }

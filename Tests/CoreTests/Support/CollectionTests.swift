@@ -222,8 +222,8 @@ import Testing
     }
 
     /// Defect: the entries of one step could not be told apart, so none was ever removed. Each
-    /// later cancel looked through all of them.
-    @Test func `cancels of one instance in one step leave one entry`() {
+    /// later deregistration looked through all of them.
+    @Test func `deregistrations of one instance in one step leave one entry`() {
         var tombstones = table(NodeSettings())
         for version in 1...10_000 {
             tombstones.bury(key("h1"), version: RecordVersion(Int64(version)), at: 0)

@@ -195,7 +195,8 @@ struct DrainTests {
         let node = TestNode()
         for host in ["h1", "h2"] { _ = node.register(host) }
         _ = node.drain("h1")
-        // A program has registered at a Go node. Another node has raised the version, and tells it.
+        // A program has registered at a bilibili node. Another node has raised the version, and
+        // tells it.
         let version = node.now.version + TimeSpan.second
         node.hear([record("h1", version: version)])
         #expect(node.held("h1")?.version == version)
@@ -216,7 +217,7 @@ struct DrainTests {
         #expect(agree([first, second]))
     }
 
-    @Test func `a Go node is told that a drained instance is waiting, and then that it is up`() {
+    @Test func `a bilibili node is told that a drained instance is waiting, and later up`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])
@@ -228,13 +229,13 @@ struct DrainTests {
         cluster.settle()
         let told = bilibili.records.filter { $0.key == key("h1") }
         #expect(told.map { $0.state?.statusForBilibili } == [.waiting])
-        // The Go node tells of it in turn, which changes nothing.
+        // The bilibili node tells of it in turn, which changes nothing.
         if let told = told.first {
             let echo = record("h1", version: told.version, status: .waiting)
             node.hear([echo])
             #expect(node.held("h1")?.ownStatus == .up)
         }
-        // The program registers at the Go node, which knows no drains.
+        // The program registers at the bilibili node, which knows no drains.
         bilibili.forget()
         let version = node.now.version + TimeSpan.second
         _ = node.register("h1", sender: .ownZone, version: version)
@@ -250,7 +251,7 @@ struct DrainTests {
         )
     }
 
-    /// What a Go node gives back of h1 after its drain for an hour, and when that began.
+    /// What a bilibili node gives back of h1 after its drain for an hour, and when that began.
     private func heldByBilibili() throws -> (record: Record, begin: WallTime) {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)
@@ -270,7 +271,7 @@ struct DrainTests {
     }
 
     @Test(arguments: [false, true])
-    func `a node without a store gets a drain back from a Go node`(isEndedEarly: Bool) throws {
+    func `a bilibili node returns a drain to a node without a store`(isEndedEarly: Bool) throws {
         let (held, begin) = try heldByBilibili()
         let node = TestNode()
         node.now.wall = begin + TimeSpan.hour - 10 * TimeSpan.second
@@ -286,7 +287,7 @@ struct DrainTests {
         #expect(node.up == ["h1", "h2"] && node.held("h1")?.shown == node.held("h2")?.shown)
     }
 
-    @Test func `a drain that has ended meanwhile is taken from the Go node`() throws {
+    @Test func `a drain that has ended meanwhile is taken from the bilibili node`() throws {
         let (held, begin) = try heldByBilibili()
         let node = TestNode()
         node.now.wall = begin + 2 * TimeSpan.hour
@@ -295,7 +296,7 @@ struct DrainTests {
     }
 
     @Test(arguments: [false, true])
-    func `after a set at a Go node, the status is the client's only if the instance is known`(
+    func `a bilibili node's update gives the client's status only if the instance is known`(
         isKnown: Bool
     ) throws {
         var (held, begin) = try heldByBilibili()
@@ -321,12 +322,13 @@ struct DrainTests {
         #expect(node.up == ["h2"])
     }
 
-    @Test func `what a Go node says of a drained instance does not hide its own status`() {
+    @Test func `a bilibili node's echo of a drain does not mask the client's status`() {
         let node = TestNode()
         for host in ["h1", "h2"] { _ = node.register(host) }
         _ = node.drain("h1")
         guard let version = node.held("h1")?.version else { return }
-        // The node learns the instance anew, first from a Go node, and then from one that knows it.
+        // The node learns the instance anew, first from a bilibili node, and then from one that
+        // knows it.
         node.hear([record("h1", version: version + 1, status: .waiting)])
         #expect(node.held("h1")?.ownStatus == .waiting)
         node.hear([record("h1", version: version + 1)])
@@ -335,7 +337,7 @@ struct DrainTests {
         #expect(node.held("h1")?.ownStatus == .up)
     }
 
-    @Test func `Go nodes never get an empty list because of a drain`() {
+    @Test func `bilibili nodes never get an empty list because of a drain`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)
         let node = cluster.start("d1", seeds: ["d1", "g1"])

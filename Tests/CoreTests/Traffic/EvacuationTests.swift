@@ -5,7 +5,7 @@ import Testing
 struct EvacuationTests {
     private let node = TestNode()
 
-    @Test func `a zone is out with all that registers later, until the order ends`() {
+    @Test func `a zone is out with all that registers later, until the evacuation ends`() {
         node.fill(["x": 2, "y": 1])
         let poll = node.poll([("a.b", node.latest())])
         let report = node.steer(.zone("x"), OperatorRule(length: TimeSpan.minute))?.trafficReport
@@ -18,10 +18,10 @@ struct EvacuationTests {
         #expect(node.hostsInTraffic().count == 4 && node.ruleNames == [])
     }
 
-    @Test func `an app is spared for just as long as it has no other instance`() {
+    @Test func `an app is exempt for just as long as it has no other instance`() {
         node.fill(["x": 2])
-        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.exempt
-        #expect(spared?.map(\.app) == [appKey("a.b")] && node.hostsInTraffic() == ["x0", "x1"])
+        let exempt = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.exempt
+        #expect(exempt?.map(\.app) == [appKey("a.b")] && node.hostsInTraffic() == ["x0", "x1"])
         node.fill(["y": 1])
         #expect(node.hostsInTraffic() == ["y0"])
         let poll = node.poll([("a.b", node.latest())])
@@ -42,7 +42,7 @@ struct EvacuationTests {
         }
     }
 
-    @Test func `an app is spared while only self-preservation keeps its other instances`() {
+    @Test func `an app is exempt while only self-preservation keeps its other instances`() {
         node.fill(["x": 20, "y": 20])
         renew("x", "y", seconds: 100)
         node.steer(.zone("x"), .forAnHour)
@@ -55,7 +55,7 @@ struct EvacuationTests {
         #expect(node.hostsInTraffic().map(\.first) == Array(repeating: "y", count: 20))
     }
 
-    @Test func `a node that hears nobody keeps its evacuation`() {
+    @Test func `a node that gets no heartbeats keeps its evacuation`() {
         node.fill(["x": 20, "y": 20])
         renew("x", "y", seconds: 100)
         node.steer(.zone("x"), .forAnHour)
@@ -68,8 +68,8 @@ struct EvacuationTests {
     @Test func `of two evacuations that would empty an app the earlier holds, also if extended`() {
         node.fill(["x": 1, "y": 1])
         node.steer(.zone("y"), .forAnHour)
-        let spared = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.exempt
-        #expect(spared?.map(\.isPartlyEvacuated) == [true] && node.hostsInTraffic() == ["x0"])
+        let exempt = node.steer(.zone("x"), .forAnHour)?.trafficReport?.effect.exempt
+        #expect(exempt?.map(\.isPartlyEvacuated) == [true] && node.hostsInTraffic() == ["x0"])
         node.steer(.zone("y"), .forAnHour)
         #expect(node.hostsInTraffic() == ["x0"])
         node.steer(.zone("y"), .end)
@@ -214,23 +214,23 @@ struct EvacuationTests {
     }
 
     @Test(arguments: ["d1", "d2", "x2"])
-    func `each order and its end take effect at all nodes within a second`(taker: String) {
+    func `each traffic rule and its end take effect at all nodes within a second`(taker: String) {
         let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["x1", "x2"]])
         rig["d1"].fill(["x": 1, "y": 7])
         rig.cluster.wait(5 * TimeSpan.second)
         let app = appKey("a.b")
-        for (subject, order, share) in [
+        for (subject, rule, share) in [
             (.spillOver(app), .percent(50), 50), (.shares(from: "x"), .shares(["y": 1]), 0),
             (.schedule(app), .end, 100), (.zone("x"), .forAnHour, 0), (.zone("x"), .end, 100),
             (.machine("x-0"), .forAnHour, 0), (.machine("x-0"), .end, 100),
         ] as [(OperatorRule.Subject, OperatorRule, Int)] {
-            _ = rig[taker].steering(subject, order)
+            _ = rig[taker].steering(subject, rule)
             rig.cluster.wait(TimeSpan.second)
             #expect(rig.nodes.allSatisfy { $0.shares(from: "x")["x", default: 0] == share })
         }
     }
 
-    @Test func `an order that has waited for a paused node ends there in time`() {
+    @Test func `a traffic rule that has waited for a paused node ends there in time`() {
         let rig = CheckRig(["sh001": ["d1", "d2"]])
         rig.cluster.stop("d2")
         _ = rig["d1"].steering(.zone("sh001"), OperatorRule(length: 10 * TimeSpan.minute))
@@ -243,7 +243,7 @@ struct EvacuationTests {
     }
 
     @Test(arguments: ["x1", "x2"])
-    func `the relay of a zone is a node that keeps orders`(earlier: String) {
+    func `the relay of a zone is a node that keeps traffic rules`(earlier: String) {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["x1", "x2"]])
         rig.cluster.withoutIndirectChecks = [earlier]
         rig.start("d1")
@@ -251,13 +251,13 @@ struct EvacuationTests {
         #expect(rig["d1"].node.targets.filter { $0 != "d1" } == [earlier == "x1" ? "x2" : "x1"])
     }
 
-    @Test func `a Go node is sent the status, and its echo brings no drain`() throws {
+    @Test func `a bilibili node is sent the status, and its echo brings no drain`() throws {
         let cluster = TestCluster()
         let bilibili = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["go"])
         node.fill(["x": 1, "y": 1])
-        func give(_ order: OperatorRule) throws -> Record {
-            _ = node.steering(.zone("x"), order)
+        func give(_ rule: OperatorRule) throws -> Record {
+            _ = node.steering(.zone("x"), rule)
             cluster.wait(TimeSpan.second)
             return try #require(bilibili.records.last { $0.key == key("x0", zone: "x") })
         }

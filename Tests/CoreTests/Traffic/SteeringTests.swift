@@ -3,7 +3,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// Schedules and spill-overs from orders.
+/// Schedules and spill-overs from traffic rules.
 struct SteeringTests {
     private let node = TestNode()
     private let app = appKey("a.b")
@@ -36,13 +36,13 @@ struct SteeringTests {
         #expect(try Set([digest("x"), digest("y"), file.digest]).count == 3)
     }
 
-    @Test func `a zone keeps its proportion of the mark, and the others share the rest by weight`()
+    @Test func `a zone keeps its proportion of the threshold, and others share the rest by weight`()
     {
         node.fill(["x": 10, "y": 10, "z": 30])
         node.steer(.envSpillOver(Array("dev".utf8)), .percent(50))
         #expect(node.balance()?.view?.schedule == nil)
         for number in 1..<10 { _ = node.cancel("x\(number)", zone: "x") }
-        // The mark is half of 41/3 instances.
+        // The threshold is half of 41/3 instances.
         #expect(node.shares(from: "x") == ["x": 15, "y": 21, "z": 64])
         #expect(node.shares(from: "y") == ["y": 100])
         #expect(node.node.report(at: node.now).traffic.spilling == [Array("x".utf8): 1])
@@ -57,7 +57,7 @@ struct SteeringTests {
         #expect(node.shares(from: "y") == ["x": 25, "y": 75])
     }
 
-    @Test func `around the mark the shares move as little as the weights, either way`() {
+    @Test func `around the threshold the shares move as little as the weights, either way`() {
         _ = node.register("y", zone: "y", metadata: [("weight", "300")])
         node.steer(.spillOver(app), .percent(50))
         func kept(_ weight: Int) -> Int {
@@ -84,18 +84,18 @@ struct SteeringTests {
 
     @Test func `a rule that is redated to before the end of its schedule goes`() {
         var rules = RuleTable()
-        for (subject, order, version) in [
+        for (subject, rule, version) in [
             (.schedule(app), .end, 50), (.shares(from: "x"), .shares(["y": 1]), 1_010),
             (.shares(from: "y"), .shares(["y": 1]), 1_060),
         ] as [(OperatorRule.Subject, OperatorRule, RecordVersion)] {
-            let record = Record(key: subject.key, version: version, kind: .rule(order))
-            rules.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
+            let record = Record(key: subject.key, version: version, kind: .rule(rule))
+            rules.put(record, subject, rule, from: Beginning(instant: Instant(0)), at: Instant(0))
         }
         let kept = OperatorRule.Subject.shares(from: "y").key
         #expect(rules.restamp(after: 100) { $0 - 1_000 } == [kept] && rules.trafficRuleCount == 2)
     }
 
-    @Test func `names that nobody knows are refused, unless the order is forced`() {
+    @Test func `names that nobody knows are refused, unless the rule is forced`() {
         node.fill(["x": 1])
         let typo = OperatorRule.shares(["x": 1, "w": 1])
         #expect(
@@ -119,18 +119,18 @@ struct SteeringTests {
         #expect(view?.instanceCount == 10 && view?.schedule == nil)
     }
 
-    @Test func `one address cannot take all the room for orders`() {
+    @Test func `one address cannot take all the room for traffic rules`() {
         func give(_ app: String, by author: String) -> Record {
-            var order = OperatorRule.percent(1)
-            order.author = Array(author.utf8)
+            var rule = OperatorRule.percent(1)
+            rule.author = Array(author.utf8)
             return Record(
                 key: OperatorRule.Subject.spillOver(appKey(app)).key, version: 1,
-                kind: .rule(order))
+                kind: .rule(rule))
         }
         node.hear((0..<10_000).map { give("app\($0)", by: "greedy") })
         for (author, code) in [("greedy", -503), ("other", 0)] {
-            let order = give("", by: author).trafficRule ?? .end
-            #expect(node.steer(.spillOver(app), order, isForced: true)?.code == code)
+            let rule = give("", by: author).trafficRule ?? .end
+            #expect(node.steer(.spillOver(app), rule, isForced: true)?.code == code)
         }
         var end = OperatorRule.end
         end.author = Array("greedy".utf8)
@@ -161,7 +161,7 @@ struct SteeringTests {
         #expect(agree([one, other]))
     }
 
-    @Test func `a node that starts empty learns the orders, and an older one is named`() {
+    @Test func `a node that starts empty learns the traffic rules, and an older node is named`() {
         let (cluster, one, _) = startPair()
         cluster.withoutIndirectChecks = ["d2"]
         cluster.wait(11 * TimeSpan.second)
@@ -174,21 +174,21 @@ struct SteeringTests {
         #expect(cluster.start("d2", seeds: ["d1"]).hostsInTraffic() == ["y0"])
     }
 
-    @Test func `a peer that sends no digest of orders finds no difference in them`() {
+    @Test func `a peer that sends no digest of traffic rules finds no difference in them`() {
         node.steer(.zone("x"), .forAnHour, isForced: true)
         #expect(node.answer(.compare(digest: 0), in: .v2) == .same(isComplete: false))
         #expect(node.answer(.compare(digest: 0, rules: [0]), in: .v2) != .same(isComplete: false))
     }
 
-    @Test func `an author with its share takes over no order, and any other may end one`() {
+    @Test func `an author with its share takes over no rule, and any other may end one`() {
         var rules = RuleTable()
         func give(_ number: Int, by author: UInt8) -> Bool {
-            var order = OperatorRule.percent(50)
-            order.author = [author]
+            var rule = OperatorRule.percent(50)
+            rule.author = [author]
             let subject = OperatorRule.Subject.spillOver(appKey("\(number)"))
-            guard rules.hasRoom(for: subject, by: order.author) else { return false }
-            let record = Record(key: subject.key, version: 1, kind: .rule(order), origin: [])
-            rules.put(record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
+            guard rules.hasRoom(for: subject, by: rule.author) else { return false }
+            let record = Record(key: subject.key, version: 1, kind: .rule(rule), origin: [])
+            rules.put(record, subject, rule, from: Beginning(instant: Instant(0)), at: Instant(0))
             return true
         }
         let given = (0..<10_000).map { give($0, by: 1) } + (10_000..<15_000).map { give($0, by: 2) }
@@ -197,18 +197,18 @@ struct SteeringTests {
     }
 
     @Test(.slow, arguments: [8, 250])
-    func `greedy authors leave room for the orders of another`(nameLength: Int) {
+    func `greedy authors leave room for the rules of another author`(nameLength: Int) {
         var rules = RuleTable()
         for author in 1...4 as ClosedRange<UInt8> {
-            var order = OperatorRule.percent(50)
-            order.author = [author]
+            var rule = OperatorRule.percent(50)
+            rule.author = [author]
             for number in 0..<RuleTable.countMax {
                 let name = String(repeating: "a", count: nameLength - 8) + "\(author).\(number)"
                 let subject = OperatorRule.Subject.shares(appKey(name), from: Array(name.utf8))
-                guard rules.hasRoom(for: subject, by: order.author) else { continue }
-                let record = Record(key: subject.key, version: 1, kind: .rule(order), origin: [])
+                guard rules.hasRoom(for: subject, by: rule.author) else { continue }
+                let record = Record(key: subject.key, version: 1, kind: .rule(rule), origin: [])
                 rules.put(
-                    record, subject, order, from: Beginning(instant: Instant(0)), at: Instant(0))
+                    record, subject, rule, from: Beginning(instant: Instant(0)), at: Instant(0))
             }
         }
         #expect(rules.trafficRuleCount > RuleTable.countMax / 2)

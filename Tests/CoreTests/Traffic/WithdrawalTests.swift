@@ -39,14 +39,14 @@ struct WithdrawalTests {
 
     @Test func `an estimate that is passed on corrects nobody`() {
         cluster.current = ["d1", "d2", "d3"]
-        var order = Record(
+        var rule = Record(
             key: OperatorRule.Subject.zone("x").key, version: 1, kind: .rule(.forAnHour))
-        order.isAgeEstimated = true
+        rule.isAgeEstimated = true
         let right = cluster.start("d1", seeds: ["d2", "d3"])
-        right.hear([order])
+        right.hear([rule])
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
-        order.age = 2 * TimeSpan.hour
-        cluster.start("d2").hear([order])
+        rule.age = 2 * TimeSpan.hour
+        cluster.start("d2").hear([rule])
         let learner = cluster.start("d3", seeds: ["d2"])
         cluster.cuts = []
         cluster.wait(2 * TimeSpan.minute)
@@ -54,7 +54,7 @@ struct WithdrawalTests {
     }
 
     @Test(arguments: Way.allCases)
-    func `a Go node's echo of a withdrawn instance is no heartbeat`(way: Way) throws {
+    func `a bilibili node's echo of a withdrawn instance is no heartbeat`(way: Way) throws {
         let bilibili = cluster.record("go", isBilibili: true)
         let node = cluster.start("d1", seeds: ["go"])
         node.fill(["x": 1, "y": 1])

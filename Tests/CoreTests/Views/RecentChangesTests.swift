@@ -14,7 +14,7 @@ import Testing
         return try #require(view)
     }
 
-    @Test func `the changes of an env are listed for three minutes, and those of hidden apps not`()
+    @Test func `the changes of an env are listed for three minutes, except for denied apps`()
         throws
     {
         for host in ["old", "gone"] { _ = node.register(host) }

@@ -165,7 +165,7 @@ import Testing
         #expect((held + arriving).map { test.take($0)?.code } == [0, -500, 0, -500])
     }
 
-    @Test func `a held poll hears of an emptying only if it had this node's list`() {
+    @Test func `a held poll learns of an emptying only if it had this node's list`() {
         let test = TestNode {
             $0.cluster.configured = [.init(address: "unreachable", zone: "sh001")]
         }
@@ -217,7 +217,7 @@ import Testing
         }
     }
 
-    @Test func `a native poll hears of an emptying unless its list is from before the start`() {
+    @Test func `a native poll learns of an emptying unless its list is from before the start`() {
         let node = TestNode { $0.lease = 3 * TimeSpan.second }
         _ = node.renew("lost")
         _ = node.register("h1")

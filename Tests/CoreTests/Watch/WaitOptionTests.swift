@@ -1,7 +1,7 @@
 import DiscoveryCore
 import Testing
 
-/// Waits of other protocols than that of Go nodes, and waits with hidden apps.
+/// Waits of other protocols than that of bilibili nodes, and waits with denied apps.
 @Suite struct WaitOptionTests {
     private let test = TestNode()
 
@@ -41,7 +41,7 @@ import Testing
         #expect(waits.map { test.take($0)?.view?.hosts } == [nil, ["h1"], ["h1"]])
     }
 
-    @Test func `a hidden app is missing in its place, and wakes nobody`() throws {
+    @Test func `a denied app is missing in its place, and wakes nobody`() throws {
         settle()
         for app in ["first", "a.b", "last"] { _ = test.register("h1", app: app) }
         let before = test.node.byteCount

@@ -37,7 +37,7 @@ import Testing
         for provider in 0..<4 { #expect(holders(of: provider, world) == [0, 1, 2, 3, 4]) }
     }
 
-    @Test func `a cancel during a zone partition is not undone when it heals`() {
+    @Test func `a deregistration during a zone partition is not undone when the partition ends`() {
         let script =
             registerAll(4) + [
                 at(10, .cutZone(from: 0, to: 1, isCut: true)),
@@ -50,7 +50,7 @@ import Testing
         #expect(holders(of: 2, world).count == 4)
     }
 
-    @Test func `a cancel is not undone by a node that can send and not receive`() {
+    @Test func `a deregistration is not undone by a node that can send and not receive`() {
         let script =
             registerAll(2) + [
                 at(10, .cut(from: 0, to: 2, isCut: true)),
@@ -154,7 +154,7 @@ import Testing
         #expect(holders(of: 1, world).isEmpty)
     }
 
-    @Test func `two nodes of ours agree with a Go node between them`() {
+    @Test func `two nodes of ours agree with a bilibili node between them`() {
         let script =
             registerAll(4) + [
                 at(20, .act(provider: 0, .change)), at(25, .act(provider: 1, .cancel)),
@@ -165,7 +165,7 @@ import Testing
         #expect(holders(of: 1, world).isEmpty)
     }
 
-    @Test func `a zone behind a Go node hears of everything`() {
+    @Test func `a zone behind a bilibili node gets every write`() {
         let script = registerAll(4) + [at(20, .act(provider: 0, .change))]
         let world = run(.scripted(nodes: [1, 2], bilibiliNodes: [1], script: script))
         for provider in 0..<4 { #expect(holders(of: provider, world) == [0, 2]) }

@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test func `traffic orders hold, and no evacuation empties an app`() {
+    @Test func `traffic rules hold, and no evacuation empties an app`() {
         for seed in 1...60 as ClosedRange<UInt64> {
             var options = Options(seed: seed)
             options.add(.traffic)

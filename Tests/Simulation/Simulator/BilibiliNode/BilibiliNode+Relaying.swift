@@ -1,7 +1,7 @@
 import DiscoveryBilibiliNodes
 import DiscoveryCore
 
-/// How a Go node passes writes on: once to each receiver, whatever comes of it.
+/// How a bilibili node passes writes on: once to each receiver, whatever comes of it.
 extension BilibiliNode {
     enum Action { case register, renew, cancel }
 
@@ -146,7 +146,8 @@ extension BilibiliNode {
         if case .answered(code: 0, _) = outcome { false } else { true }
     }
 
-    /// The calls of a set share a Go context, so the first error of one of them cancels the rest.
+    /// The calls of an update share a Go context, so the first error of one of them cancels the
+    /// rest.
     private func callOffSets(of id: RequestID) {
         for call in calls.keys.sorted() where calls[call]?.request == id {
             calls[call] = nil

@@ -1,7 +1,7 @@
 import DiscoveryBilibiliNodes
 import DiscoveryCore
 
-/// How a Go node answers requests, and which of them it passes on.
+/// How a bilibili node answers requests, and which of them it passes on.
 extension BilibiliNode {
     func handle(_ id: RequestID, _ content: Message.Content, at now: Moment) {
         switch content {
@@ -19,7 +19,7 @@ extension BilibiliNode {
                 set(
                     id, changes, version: version, replicates: !isSameZone, isOnlyOwnZone: true,
                     at: now)
-            // The path is unknown to a Go node.
+            // The path is unknown to a bilibili node.
             case .exchange: answer(id, Reply(code: 404))
             }
         }
@@ -60,7 +60,7 @@ extension BilibiliNode {
             guard write.isSameZone else {
                 return relay(id, write.key, .renew, isOnlyOwnZone: isForeign(write.key))
             }
-            // A Go node renews first, and compares the versions only then.
+            // A bilibili node renews first, and compares the versions only then.
             let record = record(write.key, at: now)
             if write.version > stored.version {
                 return answer(id, Reply(code: -404, record: record))
@@ -69,13 +69,13 @@ extension BilibiliNode {
                 return answer(id, Reply(code: -409, record: record))
             }
             answer(id, Reply(code: 0, record: record))
-        // A Go node ignores the version of a cancel.
+        // A bilibili node ignores the version of a deregistration.
         case .cancel: cancel(id, write.key, replicates: !write.isSameZone)
         }
     }
 
-    /// Whether the instance is in another zone. For renewals and cancels a Go node takes this as
-    /// the zone that the request came from.
+    /// Whether the instance is in another zone. For renewals and deregistrations a bilibili node
+    /// takes this as the zone that the request came from.
     private func isForeign(_ key: InstanceKey) -> Bool {
         Array(key.packed[key.zone.range]) != Array(zone.utf8)
     }
@@ -95,7 +95,7 @@ extension BilibiliNode {
     private func cancel(_ id: RequestID, _ key: InstanceKey, replicates: Bool) {
         guard let stored = remove(key) else { return answer(id, Reply(code: -404)) }
         guard replicates else { return answer(id, Reply(code: 0)) }
-        // A Go node gives no version with a cancel.
+        // A bilibili node gives no version with a deregistration.
         replicate(
             id, key, .cancel, isOnlyOwnZone: isForeign(key), stored.content, stored.status, .zero,
             to: neighbours)
@@ -117,7 +117,7 @@ extension BilibiliNode {
             instances[change.key] = stored
         }
         guard replicates else { return answer(id, Reply(code: code)) }
-        // A Go node passes a set on even if it failed here.
+        // A bilibili node passes an update on even if it failed here.
         waiting[id] = Waiting(calls: 1, code: code)
         for (address, isSameZone) in receivers(isOnlyOwnZone: isOnlyOwnZone, of: neighbours) {
             waiting[id]?.calls += 1

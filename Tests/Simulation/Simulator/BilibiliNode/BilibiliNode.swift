@@ -3,10 +3,11 @@ import DiscoveryCore
 
 /// A model of a node of bilibili/discovery, as its peers see it.
 ///
-/// A Go node keeps no tombstones. It passes a write on only once, to all receivers at the same
-/// time, and before it answers. If one receiver does not take a set, the calls to all others are
-/// cancelled. It compares the versions of renewals only between nodes of one zone. It forgets its
-/// seeds once it has announced itself. It evicts by the wall clock, and tells no other node.
+/// A bilibili node keeps no tombstones. It passes a write on only once, to all receivers at the
+/// same time, and before it answers. If one receiver does not take an update, the calls to all
+/// others are cancelled. It compares the versions of renewals only between nodes of one zone. It
+/// forgets its seeds once it has announced itself. It evicts by the wall clock, and tells no other
+/// node.
 final class BilibiliNode {
     struct Stored {
         var content: InstanceContent
@@ -64,7 +65,7 @@ final class BilibiliNode {
         var request: RequestID?
         var address: String
         var isSameZone: Bool
-        /// Nil for a set or a fetch/all.
+        /// Nil for an update or a fetch/all.
         var key: InstanceKey?
         var isRenewal = false
         var isSet = false
@@ -203,8 +204,8 @@ final class BilibiliNode {
             age: BilibiliNode.age(now.wall - stored.renewed))
     }
 
-    /// The silence as it is read from a fetch/all. Negative if the clock was set back since,
-    /// because the true one is unknown then.
+    /// The age of the last heartbeat, as read from a fetch/all. Negative if the clock was set back
+    /// since, because the true age is unknown then.
     private static func age(_ age: TimeSpan) -> TimeSpan {
         age > -2 * TimeSpan.second ? max(.zero, age) : age
     }

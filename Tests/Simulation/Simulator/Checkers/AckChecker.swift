@@ -49,8 +49,8 @@ final class AckChecker: Checker {
             // The peer may have been unreachable since.
             let failure = failed[Road(from: host.index, to: peer.index)] ?? .min
             if failure >= write.time { continue }
-            // The peer may have evicted the instance, because its client was silent for long before
-            // this write.
+            // The peer may have evicted the instance, because its client had sent no heartbeat for
+            // long before this write.
             let eviction = evicted[Place(host: peer.index, key: write.key)] ?? .min
             if eviction >= write.time { continue }
             // Behind a thin link, one node of a zone may evict an instance long before another
@@ -59,8 +59,8 @@ final class AckChecker: Checker {
             // A newer version on the peer has replaced this one.
             let held = world.instance(write.key, on: peer)
             if let held, held.version >= write.version { continue }
-            // The peer may know of the cancel without ever having held the instance. And a cancel
-            // of a Go node has no version, so it removes whatever there is.
+            // The peer may know of the deregistration without ever having held the instance. And a
+            // deregistration of a bilibili node has no version, so it removes whatever there is.
             if held == nil, write.kind == .cancel || !world.options.bilibiliNodes.isEmpty {
                 continue
             }
@@ -100,7 +100,7 @@ final class AckChecker: Checker {
     private var evicted: [Place: TimeSpan] = [:]
 
     private func survived(_ world: World) -> String? {
-        // Go nodes lose writes, and versions with them.
+        // bilibili nodes lose writes, and versions with them.
         guard world.options.bilibiliNodes.isEmpty else { return nil }
         for provider in world.providers where !world.oracle.uncertain.contains(provider.key) {
             let writes = world.oracle.writes(of: provider.key).filter { $0.version != .min }
@@ -146,7 +146,8 @@ final class AckChecker: Checker {
         let text = "\(host.name), \(Names.text(provider.key)), last written: \(last)"
         guard let held else {
             // An instance whose client renews must be there. The exceptions: its last write is a
-            // cancel, or all nodes that knew it are gone and the client has not noticed yet.
+            // deregistration, or all nodes that knew it are gone and the client has not noticed
+            // yet.
             let isExpected =
                 isSafe && provider.state == .alive && allowed.allSatisfy { $0.kind != .cancel }
             return isExpected ? "lost a live instance: \(text)" : nil

@@ -1,8 +1,8 @@
 import DiscoveryBilibiliNodes
 import DiscoveryCore
 
-/// Checks that a Go node that lacks an instance is told of it, and that a newer version on a Go
-/// node is taken over.
+/// Checks that a bilibili node that lacks an instance is told of it, and that a newer version on a
+/// bilibili node is taken over.
 final class BilibiliNodeChecker: Checker {
     let name = "go-nodes"
     let seesSteps = true
@@ -14,7 +14,7 @@ final class BilibiliNodeChecker: Checker {
         let target: Host
         let key: InstanceKey
         let due: TimeSpan
-        /// The version that the Go node has; nil if it lacks the instance.
+        /// The version that the bilibili node has; nil if it lacks the instance.
         var newer: RecordVersion?
     }
 
@@ -37,12 +37,13 @@ final class BilibiliNodeChecker: Checker {
         guard let target = world.host(at: call.address) else { return }
         guard case .answered(let code, let record) = reply.outcome else {
             lastFailures[host.index] = host.calls.keys.max() ?? call.id
-            // The Go node is told once it is reachable again. Another checker looks at how soon.
+            // The bilibili node is told once it is reachable again. Another checker looks at how
+            // soon.
             return debts.removeAll { $0.host === host && $0.target.zone == target.zone }
         }
         guard case .write(let write) = call.request, case .renew = write.action else { return }
         // A paused node cannot tell anything. And if an outbox has no room for a write, only a
-        // comparison finds it, and comparisons with Go nodes are rare.
+        // comparison finds it, and comparisons with bilibili nodes are rare.
         let isNewer = code == -409 && record != nil
         guard code == -404 || isNewer, world.options.outboxMax == nil,
             world.options.faults.isDisjoint(with: [.pauses, .stalls]),

@@ -15,8 +15,8 @@ final class BoundChecker: Checker {
             return "\(host.name) has \(own.node.tombstoneCount) tombstones"
         }
         if let what = tooMuch(host, own, world) { return what }
-        // One delivery (many writes, if the peer is a Go node) and one question per node, and as
-        // many calls that were given up together with their peer.
+        // One delivery (many writes, if the peer is a bilibili node) and one question per node, and
+        // as many calls that were given up together with their peer.
         let callsMax = world.hosts.count * 2 * (BilibiliSettings().writesMax + 1)
         if host.calls.count > callsMax {
             return "\(host.name) has \(host.calls.count) calls under way, \(callsMax) are enough"
@@ -43,7 +43,7 @@ final class BoundChecker: Checker {
                 return "\(host.name) has \(waiting) writes for \(peer.address), "
                     + "\(writesMax) are allowed"
             }
-            // An instance may wait with its record and with a verdict.
+            // An instance may wait with its record and with a crash report.
             if peer.resendsQueued > 2 * own.node.instanceCount {
                 return "\(host.name) has \(peer.resendsQueued) resends for \(peer.address) of "
                     + "\(own.node.instanceCount) instances"

@@ -17,7 +17,7 @@ final class ConvergenceChecker: Checker {
     private func compare(_ world: World) -> String? {
         let own = world.hosts.filter { $0.own != nil }
         guard let first = own.first else { return "no node of ours is running" }
-        // No lease would end a difference about a tenant whose cancel has been lost.
+        // No lease would end a difference about a tenant whose deregistration has been lost.
         let apps =
             (0..<world.options.apps).map(Names.app) + [Names.nodesApp]
             + (world.options.isGuaranteed
@@ -65,7 +65,7 @@ final class ConvergenceChecker: Checker {
             if one?.digest == two?.digest { continue }
             // Each node finds out by itself that the lease of an instance has run out.
             let held = max(one?.version ?? .min, two?.version ?? .min)
-            if isSilent(key, held, world) {
+            if hasStopped(key, held, world) {
                 isAgeEqual = false
             } else {
                 return pair + "\(Names.text(key)) \(text(one)) and \(text(two))"
@@ -78,12 +78,13 @@ final class ConvergenceChecker: Checker {
         return nil
     }
 
-    /// Whether the client of an instance is silent, so that nodes may differ about it. `held`: the
-    /// newer one of the versions that the two nodes hold.
-    private func isSilent(_ key: InstanceKey, _ held: RecordVersion, _ world: World) -> Bool {
+    /// Whether the client of an instance has stopped its heartbeats, so that nodes may differ about
+    /// it. `held`: the newer one of the versions that the two nodes hold.
+    private func hasStopped(_ key: InstanceKey, _ held: RecordVersion, _ world: World) -> Bool {
         guard let provider = world.providers.first(where: { $0.key == key }) else { return false }
-        // All nodes must know of an acknowledged cancel, as long as the node that took it remembers
-        // it. But a Go node whose clock is ahead may have taken a register with a newer version.
+        // All nodes must know of an acknowledged deregistration, as long as the node that took it
+        // remembers it. But a bilibili node whose clock is ahead may have taken a registration with
+        // a newer version.
         let last = world.oracle.writes(of: key).max { $0.version < $1.version }
         if let last, last.kind == .cancel, last.isAcknowledged, last.version >= held,
             remembers(last, world)

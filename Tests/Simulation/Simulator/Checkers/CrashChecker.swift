@@ -1,8 +1,8 @@
 import DiscoveryCore
 
 /// Checks crash detection in both directions. No node finds a process crashed that runs, and none
-/// keeps a verdict on one that renews. In a healthy network, every node soon knows of a process
-/// that was killed after a probe had found it listening.
+/// keeps a crash report on a process that renews. In a healthy network, every node soon knows of a
+/// process that was killed after a probe had found it listening.
 final class CrashChecker: Checker {
     let name = "crashes"
     let seesSteps = true
@@ -24,13 +24,13 @@ final class CrashChecker: Checker {
         let due: TimeSpan
     }
 
-    /// When the provider sent the last register that the node has taken.
+    /// When the provider sent the last registration that the node has taken.
     private var registers: [Place: TimeSpan] = [:]
-    /// By provider: the host that heard it last, and those that have found its port open since its
-    /// last register.
+    /// By provider: the host that got its last heartbeat, and the hosts that have found its port
+    /// open since its last registration.
     private var hearers: [Int: Int] = [:]
     private var heldBy: [Int: Set<Int>] = [:]
-    /// By provider: the connection of its last register or renewal.
+    /// By provider: the connection of its last registration or renewal.
     private var channels: [Int: UInt32] = [:]
     private var deaths: [Death] = []
 
@@ -40,9 +40,9 @@ final class CrashChecker: Checker {
         case .answered(_, _, let request, _): noteChannel(of: request, world)
         case .probed(let host, let provider, .open): heldBy[provider]?.insert(host.index)
         case .killed(let index): killed(world.providers[index], world)
-        case .noted(let host, .critical(let key, let verdict))
-        where verdict.observer.elementsEqual(host.address.utf8):
-            return wronged(key, host, verdict, world)
+        case .noted(let host, .critical(let key, let report))
+        where report.observer.elementsEqual(host.address.utf8):
+            return wronged(key, host, report, world)
         case .stepped: return overlooked(world)
         case .ended: return keptOut(world)
         default: break
@@ -67,12 +67,13 @@ final class CrashChecker: Checker {
 
     // MARK: Live instances
 
-    /// A node that has not taken the register of the present process may judge the one before it.
+    /// A node that has not taken the registration of the present process may judge the one before
+    /// it.
     private func wronged(
-        _ key: InstanceKey, _ host: Host, _ verdict: Health, _ world: World
+        _ key: InstanceKey, _ host: Host, _ report: Health, _ world: World
     ) -> String? {
         guard let provider = world.providers.first(where: { $0.key == key }),
-            provider.state == .alive, verdict.since.time == host.clock.moment(at: world.now).wall
+            provider.state == .alive, report.since.time == host.clock.moment(at: world.now).wall
         else { return nil }
         let place = Place(host: host.index, incarnation: host.incarnation, provider: provider.index)
         let isKnown = registers[place] ?? .min >= provider.process.started

@@ -1,8 +1,8 @@
 import DiscoveryCore
 
-/// Checks that an instance stays away once a node has evicted it and its client is silent: no node
-/// takes it in again, and none keeps it. Also checks that an instance that renews is not evicted
-/// because a node was paused.
+/// Checks that an instance stays away once a node has evicted it and its heartbeats have stopped:
+/// no node takes it in again, and none keeps it. Also checks that an instance that renews is not
+/// evicted because a node was paused.
 final class DeadChecker: Checker {
     let name = "dead"
 
@@ -12,7 +12,7 @@ final class DeadChecker: Checker {
         let time: TimeSpan
     }
 
-    /// A renewal or a register that a node took.
+    /// A renewal or a registration that a node took.
     private struct Sign {
         let host: Host
         let incarnation: Int
@@ -36,7 +36,7 @@ final class DeadChecker: Checker {
     private static let comparing = 15 * TimeSpan.second
 
     func see(_ observation: Observation, _ world: World) -> String? {
-        // Go nodes do not tell how old a renewal is.
+        // bilibili nodes do not tell how old a renewal is.
         guard world.options.bilibiliNodes.isEmpty else { return nil }
         if let what = overdueArrival(world) { return what }
         switch observation {
@@ -119,7 +119,7 @@ final class DeadChecker: Checker {
             let eviction = evictions[key]
         else { return "" }
         return "which ran out at \(eviction.host.name) "
-            + "\(Trace.text(world.now - eviction.time)) s ago; its client has been silent for "
+            + "\(Trace.text(world.now - eviction.time)) s ago; its client has not renewed for "
             + "\(Trace.text(world.now - provider.lastSign)) s"
     }
 

@@ -7,7 +7,7 @@ final class DrainChecker: Checker {
     let name = "drains"
 
     private struct OperatorAction {
-        /// How many orders for the instance there were.
+        /// How many drains and undrains of the instance there were.
         var count = 0
         /// Whether the drain lasts longer than the world.
         var isLasting = false
@@ -100,7 +100,7 @@ final class DrainChecker: Checker {
             }
         }
         for provider in world.providers where known[provider.key] == nil {
-            // Only the first order is sure to have been the last one: the clocks differ.
+            // Only the first action is sure to have been the last one: the clocks differ.
             guard let action = actions[provider.key], action.count == 1, action.isLasting,
                 let holder = action.heldBy.first(where: { holder in
                     let host = world.hosts[holder.host]

@@ -3,13 +3,13 @@ import DiscoveryCore
 /// Checks declared checks and permanent instances, once the faults have been over for a while.
 ///
 /// One node checks each instance, in its zone if that has such a node. All nodes show it as
-/// critical if its service fails, and as up if not: Go nodes and the earlier release too. No node
-/// takes the status that it has told those for the client's. A permanent instance is everywhere,
-/// and is renewed at Go nodes.
+/// critical if its service fails, and as up if not: bilibili nodes and the earlier release too. No
+/// node takes the status that it has told those for the client's. A permanent instance is
+/// everywhere, and is renewed at bilibili nodes.
 final class HealthChecker: Checker {
     let name = "health"
 
-    /// How long after the healing witnesses may still be making checks.
+    /// How long indirect checks may go on after the end of the partition.
     private static let aftermath = 45 * TimeSpan.second
 
     /// By provider: the hosts that have checked it since the nodes had to agree, and when last.
@@ -39,10 +39,10 @@ final class HealthChecker: Checker {
             return nil
         }
         let profile = provider.profile
-        // All nodes of the zone check an instance that is silent.
-        let isSilent =
+        // All nodes of the zone check an instance that times out.
+        let timesOut =
             profile.service == .hanging || (profile.ttl != nil && provider.state == .dead)
-        if profile.probe != nil, !isSilent,
+        if profile.probe != nil, !timesOut,
             let what = wrongCheckingNode(provider, among: aware, world)
         {
             return "\(name) \(what)"
@@ -53,24 +53,25 @@ final class HealthChecker: Checker {
         // Only crash detection finds that such an instance has died, and it may have missed that.
         if provider.state == .dead, profile.probe == nil, profile.ttl == nil { return nil }
         // Its app may fail open.
-        if isSilent, aware.contains(where: { $0.own?.node.healthReport.isInMassTimeout == true }) {
+        if timesOut, aware.contains(where: { $0.own?.node.healthReport.isInMassTimeout == true }) {
             return nil
         }
-        let fails = isSilent || provider.state == .dead || world.isSick(provider.index)
+        let fails = timesOut || provider.state == .dead || world.isSick(provider.index)
         let others = aware.first.flatMap {
             world.look(at: Names.app(provider.app), statuses: 1, on: $0)
         }
-        // Go nodes repair nothing among themselves, so one that is not compared may miss a write.
+        // bilibili nodes repair nothing among themselves, so one that is not compared may miss a
+        // write.
         for host in world.hosts
         where !host.isBilibili || aware.contains(where: { $0.zone == host.zone }) {
-            // Older nodes are not kept up to date on a silent instance with a TTL check.
+            // Older nodes are not kept up to date on an instance whose TTL has expired.
             let isOlder = !aware.contains { $0 === host }
             if isOlder, provider.state == .dead, profile.ttl != nil { continue }
             guard let status = status(of: provider.key, on: host, world) else {
                 if provider.state == .alive || profile.removeAfter != nil { continue }
                 return "\(host.name) lacks \(name), which is permanent"
             }
-            // Nobody tells Go nodes of an app in which no instance takes traffic.
+            // Nobody tells bilibili nodes of an app in which no instance takes traffic.
             if isOlder, fails, others == nil, !world.options.bilibiliNodes.isEmpty { continue }
             // `TrafficChecker` judges who is evacuated.
             let evacuation = (world.instance(provider.key, on: host) ?? held).exclusion
@@ -99,7 +100,7 @@ final class HealthChecker: Checker {
         -> String?
     {
         guard let all = checkers[provider.index] else { return "is checked by no node" }
-        // A delayed inquiry still asks for checks.
+        // A delayed request still starts indirect checks.
         let delay = world.options.faults.contains(.delays) ? world.options.slowestDelay : .zero
         let hosts = Set(all.filter { $1 > world.partitionEndedAt + delay + Self.aftermath }.keys)
         if hosts.count > 1 { return "is checked by \(hosts.count) nodes" }

@@ -15,8 +15,8 @@ final class LeaseChecker: Checker {
 
     /// When a client last renewed or registered at a host, by the host's monotonic clock.
     private var renewals: [Place: Instant] = [:]
-    /// Instances that have renewed at a host, not only registered. The silence of others is no
-    /// reason to protect anything.
+    /// Instances that have renewed at a host, not only registered. Other instances are no reason
+    /// for self-preservation when they are overdue.
     private var tried: Set<Place> = []
     /// The step in which a host last removed an instance.
     private var removals: [Place: Int] = [:]
@@ -27,7 +27,7 @@ final class LeaseChecker: Checker {
     /// instances.
     private var evictions: [[Instant]] = []
     private var counts: [Int] = []
-    /// How long the instances that were evicted in this step had been silent.
+    /// The ages of the last heartbeats of the instances that were evicted in this step.
     private var heartbeatAges: [TimeSpan] = []
     private static let percentMax = NodeSettings().evictionPercentMax
     private static let overduePercentMax = NodeSettings().overduePercentMax
@@ -51,7 +51,8 @@ final class LeaseChecker: Checker {
                 tried.remove(Place(host: host.index, key: key))
                 removals[Place(host: host.index, key: key)] = world.stepCount
             case .evictedElsewhere(let key, _), .evicted(let key, _, uncounted: .some):
-                // There is evidence, so this eviction does not count towards the share of a minute.
+                // The instance is known to be gone, so this eviction does not count towards the
+                // share of a minute.
                 counts[host.index] -= 1
                 return unrenewed(key, host, world)
             case .evicted(let key, let age, _):
@@ -87,7 +88,7 @@ final class LeaseChecker: Checker {
         case .register(let registration): note(registration.key, request, host)
         case .renew(let key):
             let place = Place(host: host.index, key: key)
-            // A renewal that comes together with the register does not count.
+            // A renewal that comes together with the registration does not count.
             let time = host.clock.moment(at: request.sent).monotonic
             if let last = renewals[place], time - last >= TimeSpan.second { tried.insert(place) }
             note(key, request, host)
@@ -120,7 +121,8 @@ final class LeaseChecker: Checker {
             return "\(host.name) evicted \(Names.text(key)), which renewed there "
                 + "\(Trace.text(now - renewed)) s before"
         }
-        // Go nodes do not pass on the renewals of instances that are registered in another zone.
+        // bilibili nodes do not pass on the renewals of instances that are registered in another
+        // zone.
         if world.phase == .settled, world.options.bilibiliNodes.isEmpty,
             let provider = world.providers.first(where: { $0.key == key }),
             provider.state == .alive, let sign = signs[key], world.now - sign < lease * 2 / 3,
@@ -171,7 +173,7 @@ final class LeaseChecker: Checker {
             for app in 0..<world.options.apps {
                 if let look = world.look(at: Names.app(app), on: host) {
                     for instance in look.instances {
-                        // The checker does not see renewals at Go nodes.
+                        // The checker does not see renewals at bilibili nodes.
                         if renews(instance.key, world) { continue }
                         let provider = world.providers.first { $0.key == instance.key }
                         // After a pause a node starts every lease anew.
@@ -181,7 +183,8 @@ final class LeaseChecker: Checker {
                         // their time.
                         let longest = world.options.ceiling + 5 * TimeSpan.minute
                         if age > longest {
-                            return "\(host.name) still holds \(Names.text(instance.key)), silent "
+                            return
+                                "\(host.name) still holds \(Names.text(instance.key)), unrenewed "
                                 + "for \(Trace.text(age)) s"
                         }
                     }

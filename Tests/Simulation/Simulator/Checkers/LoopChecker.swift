@@ -124,7 +124,7 @@ final class LoopChecker: Checker {
         case (.set(let changes, _, _), .answered(let code, _)) where code != 0:
             for change in changes { ask(change.key) }
         case (.fetchAll, .all):
-            // A comparison with a Go node may find that any instance is missing there.
+            // A comparison with a bilibili node may find that any instance is missing there.
             for provider in world.providers { ask(provider.key) }
         case (.exchange(.changes), .exchanged): failures[road, default: 0] += 1
         default: break

@@ -7,7 +7,7 @@ import DiscoveryCore
 /// if that node is near. No instance is evicted while its zone is protected.
 ///
 /// Both are counted from what clients did, not from the node's own counts. If it is not certain
-/// that the node has heard of a renewal, the node may do either.
+/// that the node has got a renewal, the node may do either.
 final class ProtectionChecker: Checker {
     let name = "protection"
     let seesSteps = true
@@ -20,8 +20,8 @@ final class ProtectionChecker: Checker {
 
     private struct Holding {
         var keys: Set<InstanceKey> = []
-        /// Instances that have renewed at the node. The silence of others need not lead to
-        /// protection.
+        /// Instances that have renewed at the node. Other instances need not start
+        /// self-preservation when they are overdue.
         var tried: Set<InstanceKey> = []
         /// Instances that newer ones have replaced. They count again only if they renew.
         var replaced: Set<InstanceKey> = []
@@ -48,8 +48,8 @@ final class ProtectionChecker: Checker {
 
     private static let percentMax = NodeSettings().overduePercentMax
     private static let lookInterval = TimeSpan.second
-    /// Room for timers, clocks that drift, and messages under way. The copies of duplicated
-    /// messages are up to three seconds late on each way.
+    /// Room for timers, clocks that drift, and messages under way. Duplicates of messages are up to
+    /// three seconds late on each way.
     private static let slack = 2 * TimeSpan.second
     private static let slackOfCopies = 14 * TimeSpan.second
     /// How long a renewal may take to reach every node of a healthy network.
@@ -68,7 +68,7 @@ final class ProtectionChecker: Checker {
                 holdings[host.index]?.firstAnswer = world.now
             }
             if Delivery.code(answer) == 0, let key = ProtectionChecker.sign(in: request) {
-                // A renewal that comes together with the register does not count.
+                // A renewal that comes together with the registration does not count.
                 if case .client(.renew) = request.request, let last = taken[key],
                     request.sent - last >= TimeSpan.second
                 {
@@ -168,15 +168,15 @@ final class ProtectionChecker: Checker {
     /// The instances of one scope.
     private struct Count {
         var expected = 0
-        /// Instances that have been silent for so long that the node must know it.
-        var silent = 0
+        /// Instances that have been overdue for so long that the node must know it.
+        var overdue = 0
         /// Instances that may be late, as far as the checker can tell.
         var perhapsLate = 0
         var replaced = 0
 
         mutating func add(_ other: Count) {
             expected += other.expected
-            silent += other.silent
+            overdue += other.overdue
             replaced += other.replaced
             perhapsLate += other.perhapsLate
         }
@@ -199,8 +199,8 @@ final class ProtectionChecker: Checker {
         var uncertain: Set<String> = []
         for key in holding.keys where !key.isOfNode {
             var count = Count(expected: 1)
-            if let sign = given[key], sign < last, holding.tried.contains(key) { count.silent = 1 }
-            if holding.replaced.contains(key) { (count.silent, count.replaced) = (0, 1) }
+            if let sign = given[key], sign < last, holding.tried.contains(key) { count.overdue = 1 }
+            if holding.replaced.contains(key) { (count.overdue, count.replaced) = (0, 1) }
             if taken[key] ?? .min < newest { count.perhapsLate = 1 }
             counts["", default: Count()].add(count)
             let zones = zones(of: key, at: host, world)
@@ -232,13 +232,13 @@ final class ProtectionChecker: Checker {
             scope.zone.isEmpty || $0.zones.contains(scope.zone)
         }
         let expected = count.expected + (removed ?? 0)
-        guard count.silent > ProtectionChecker.allowed(of: expected),
+        guard count.overdue > ProtectionChecker.allowed(of: expected),
             let firstAnswer = holdings[host.index]?.firstAnswer,
             world.now > firstAnswer + world.options.lease + ProtectionChecker.slack,
             !world.awaitsHeartbeats(host)
         else { return nil }
-        return "\(host.name) protects nothing\(text(scope)), where \(count.silent) of "
-            + "\(expected) have been silent for too long"
+        return "\(host.name) protects nothing\(text(scope)), where \(count.overdue) of "
+            + "\(expected) are overdue"
     }
 
     private func mustLeave(

@@ -12,7 +12,8 @@ final class ResurrectionChecker: Checker {
     }
 
     /// The newest version of an instance that the node is known to have held, and that of the
-    /// register that it held when the instance was cancelled. A cancel outweighs a later `set`.
+    /// registration that it held when the instance was deregistered. A deregistration outweighs a
+    /// later update.
     private var held: [Place: RecordVersion] = [:]
     private var cancelled: [Place: RecordVersion] = [:]
     private var registers: [Place: (time: WallTime, version: RecordVersion)] = [:]
@@ -55,13 +56,13 @@ final class ResurrectionChecker: Checker {
             guard let version = cancelled.removeValue(forKey: place), instance.version <= version
             else { return nil }
             return "\(host.name) holds \(Names.text(instance.key)) again with "
-                + "\(Trace.version(instance.version)), after a cancel of \(Trace.version(version))"
+                + "\(Trace.version(instance.version)), after tombstone \(Trace.version(version))"
         default: break
         }
         return nil
     }
 
-    /// The instance may arrive with a `set` in it. A register's version is at least its time.
+    /// The instance may arrive with an update in it. A registration's version is at least its time.
     private func remember(register instance: Instance, _ place: Place) {
         let isSet = instance.content.value(for: "set") != nil
         let earliest = min(instance.version, RecordVersion(at: instance.registered))
@@ -73,7 +74,7 @@ final class ResurrectionChecker: Checker {
     }
 
     /// Checks an instance that is back after an eviction. Messages that were under way for long,
-    /// and Go nodes, can make its last renewal look more recent than it is.
+    /// and bilibili nodes, can make its last renewal look more recent than it is.
     private func risen(
         _ instance: Instance, _ place: Place, _ host: Host, _ world: World
     ) -> String? {
@@ -83,6 +84,6 @@ final class ResurrectionChecker: Checker {
             world.options.faults.isDisjoint(with: FaultKind.makingYounger)
         else { return nil }
         return "\(host.name) holds \(Names.text(instance.key)) again, which ran out there and has "
-            + "been silent for \(Trace.text(age)) s"
+            + "sent no heartbeat for \(Trace.text(age)) s"
     }
 }

@@ -1,8 +1,8 @@
 import DiscoveryBilibiliNodes
 import DiscoveryCore
 
-/// Checks the signs of life that nodes tell each other of: renewals and registers of clients. No
-/// node tells of one that no client gave. In a healthy network none is lost on the way to a node
+/// Checks the signs of life that nodes tell each other of: renewals and registrations of clients.
+/// No node tells of one that no client gave. In a healthy network none is lost on the way to a node
 /// that needs it.
 final class SignChecker: Checker {
     let name = "signs"
@@ -27,8 +27,8 @@ final class SignChecker: Checker {
     private var heard: [Road: TimeSpan] = [:]
     private var started: [Int: TimeSpan] = [:]
 
-    /// Room for clocks that drift, and for the copies of duplicated messages, which are at most
-    /// three seconds late on each way.
+    /// Room for clocks that drift, and for duplicates of messages, which are at most three seconds
+    /// late on each way.
     private static let slack = 10 * TimeSpan.second
     /// How long the nodes need to recover from the faults. By then old calls have timed out,
     /// unreachable nodes have been tried again, and what waited for them has been sent.
@@ -106,8 +106,8 @@ final class SignChecker: Checker {
     }
 
     /// Checks that the client did renew as recently as the node says. Messages that were under way
-    /// for long make a renewal look more recent than it is. So do Go nodes, whose messages do not
-    /// say when the client renewed.
+    /// for long make a renewal look more recent than it is. So do bilibili nodes, whose messages do
+    /// not say when the client renewed.
     private func judge(
         _ key: InstanceKey, _ age: TimeSpan, _ host: Host, _ world: World
     ) -> String? {

@@ -1,6 +1,7 @@
 import DiscoveryCore
 
-/// Checks that in the end every two nodes speak the highest exchange version that both know.
+/// Checks that in the end every two nodes speak the highest version of the replication protocol
+/// that both know.
 final class VersionChecker: Checker {
     let name = "versions"
 

@@ -47,7 +47,8 @@ final class VisibilityChecker: Checker {
 
     private func judge(_ write: SourceWrite, _ world: World) -> String? {
         // Another write with the same version or a newer one may have taken its place. Or the
-        // instance was evicted, because its client was silent for long before this write.
+        // instance was evicted, because its client had sent no heartbeat for long before this
+        // write.
         let others = world.oracle.writes(of: write.key).filter { $0.number != write.number }
         if others.contains(where: { $0.version >= write.version }) { return nil }
         if evicted[write.key] ?? .min >= write.time { return nil }
@@ -56,7 +57,7 @@ final class VisibilityChecker: Checker {
             let isThere =
                 write.kind == .cancel ? held == nil : (held?.version ?? .min) >= write.version
             if isThere { continue }
-            return "\(host.name) has not heard of \(write.kind) of \(Names.text(write.key)) "
+            return "\(host.name) has not got \(write.kind) of \(Names.text(write.key)) "
                 + "\(Trace.version(write.version)) at n\(write.host) "
                 + "\(Trace.text(world.now - write.time)) s ago"
         }

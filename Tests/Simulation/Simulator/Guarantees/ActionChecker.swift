@@ -1,8 +1,8 @@
 import DiscoveryCore
 
-/// "Orders hold": in the end every node has the last deregister, maintenance and override of each
-/// tenant and the last maintenance of its machine, and no node that has shown the last order drops
-/// it. No tenant's request reaches the service of another.
+/// "Operator actions hold": in the end every node has the last deregistration, maintenance and
+/// override of each tenant and the last maintenance of its machine, and no node that has shown the
+/// last action drops it. No tenant's request reaches the service of another.
 final class ActionChecker: Checker {
     let name = "actions"
     let seesSteps = true
@@ -14,9 +14,9 @@ final class ActionChecker: Checker {
     private static let clockMargin = 3 * TimeSpan.second
 
     private enum OperatorAction: Equatable {
-        /// `nil`: none is in effect. An order's value is the time at which it was given.
+        /// `nil`: none is in effect. An action's value is the time at which it was taken.
         case known([UInt8]?)
-        /// The order was given at a node that had missed the service's deregister.
+        /// The action was taken at a node that had missed the service's deregistration.
         case unknown
     }
 
@@ -27,12 +27,12 @@ final class ActionChecker: Checker {
         var checkLeft: TimeSpan?
         var lastRegister = TimeSpan.min
         var actions: [OperatorActions.Kind: OperatorAction] = [:]
-        /// The last deregister, by the wall clock of its node.
+        /// The last deregistration, by the wall clock of its node.
         var deregistered = WallTime.min
         /// When each host last took a write.
         var writes: [Int: TimeSpan] = [:]
         var mayBeLost = false
-        /// The hosts that have shown the last order of a kind.
+        /// The hosts that have shown the last action of a kind.
         var shown: [OperatorActions.Kind: Set<Int>] = [:]
     }
 
@@ -125,8 +125,9 @@ final class ActionChecker: Checker {
         return host.map { "\($0.name) keeps a successor out by the override of its predecessor" }
     }
 
-    /// A silent check goes for a service that has registered during the silence, and for no other.
-    /// The time-out seems later by the time that the record of the check has spent on a link.
+    /// A check that has timed out is removed only for a service that has registered during the
+    /// time-out. The time-out seems later by the time that the record of the check has spent on a
+    /// link.
     private func judge(leftCheck isHeld: Bool, _ tenant: Expectation, _ world: World) -> String? {
         guard let left = tenant.checkLeft else { return nil }
         let delay = tenant.lastRegister.subtractingSaturated(left + Tenant.leftCheckTTL)
@@ -144,8 +145,8 @@ final class ActionChecker: Checker {
                     return "\(host.name) \(held == nil ? "lacks" : "lists") \(Names.text(key))"
                 }
                 let check = world.instance(Tenant(index, world.options).leftCheckKey, on: host)
-                if let verdict = judge(leftCheck: check != nil, tenant, world) {
-                    return "\(host.name) \(verdict) the check of the machine of \(Names.text(key))"
+                if let mistake = judge(leftCheck: check != nil, tenant, world) {
+                    return "\(host.name) \(mistake) the check of the machine of \(Names.text(key))"
                 }
                 guard let held else { continue }
                 for kind in OperatorActions.Kind.allCases {

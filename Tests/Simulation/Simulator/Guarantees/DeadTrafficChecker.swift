@@ -14,7 +14,7 @@ final class DeadTrafficChecker: Checker {
     private static let review = 2 * TimeSpan.second
     /// When failing open ends, the nodes check an unreachable instance once more.
     private static let recheck = 5 * TimeSpan.second
-    /// The 30 s, and the time that all nodes take to find and tell that they miss the zone.
+    /// The 30 s, and the time that all nodes take to find and tell that they cannot reach the zone.
     private static let zoneLoss = 55 * TimeSpan.second
     private let facts: Facts
     private var nextLook: TimeSpan = .zero

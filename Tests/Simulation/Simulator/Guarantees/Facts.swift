@@ -34,13 +34,14 @@ final class Facts: Checker {
     private(set) var servingSince: [TimeSpan?] = []
     /// When a way between nodes, or to a machine, last opened or closed.
     private(set) var lastRewiring: TimeSpan = .zero
-    /// By provider: when a node first took its renewal or register after the healing.
+    /// By provider: when a node first took its renewal or registration after the end of the
+    /// partition.
     private(set) var firstHeardAfterPartition: [TimeSpan?] = []
     private var talksSince: [[TimeSpan?]] = []
     private var reachesSince: [[TimeSpan?]] = []
-    /// Since when a node has had the last register, without which it cannot reach the instance.
+    /// Since when a node has had the last registration, without which it cannot reach the instance.
     private var holdsSince: [[TimeSpan?]] = []
-    /// By provider: the version of its last register.
+    /// By provider: the version of its last registration.
     private var registers: [RecordVersion] = []
     private var hearings: [[Hearing?]] = []
     private var drained: Set<InstanceKey> = []
@@ -82,23 +83,23 @@ final class Facts: Checker {
         return nil
     }
 
-    /// Since when the host talks to a node of the instance's zone that hears it, and to one that
-    /// reaches it, as far as the instance needs either. Nil if it does not now, or if the instance
-    /// needs neither.
+    /// Since when the host talks to a node of the instance's zone that gets its heartbeats, and to
+    /// a node that reaches it, as far as the instance needs either. Nil if it does not now, or if
+    /// the instance needs neither.
     func pathSince(from host: Host, to provider: Provider, _ world: World) -> TimeSpan? {
         func earliest(_ since: (Int) -> TimeSpan?) -> TimeSpan? {
-            world.hosts.filter { $0.zone == provider.zone }.compactMap { witness in
-                talksSince[host.index][witness.index].flatMap { talks in
-                    since(witness.index).map { max($0, talks) }
+            world.hosts.filter { $0.zone == provider.zone }.compactMap { other in
+                talksSince[host.index][other.index].flatMap { talks in
+                    since(other.index).map { max($0, talks) }
                 }
             }.min()
         }
         var ways: [TimeSpan?] = []
         if provider.profile.probe != nil {
             ways.append(
-                earliest { witness in
-                    holdsSince[witness][provider.index].flatMap { holds in
-                        reachesSince[witness][provider.index].map { max($0, holds) }
+                earliest { other in
+                    holdsSince[other][provider.index].flatMap { holds in
+                        reachesSince[other][provider.index].map { max($0, holds) }
                     }
                 })
         }
@@ -125,7 +126,7 @@ final class Facts: Checker {
 
     func isMisdated(_ key: InstanceKey) -> Bool { misdated.contains(key) }
 
-    /// A node hears a provider while no two renewals are further apart.
+    /// A node counts as getting a provider's heartbeats while no two are further apart.
     private func gapMax(of provider: Provider, _ world: World) -> TimeSpan? {
         provider.profile.patience(usual: world.options.lease).map { $0 / 2 }
     }

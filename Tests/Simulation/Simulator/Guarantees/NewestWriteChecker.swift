@@ -1,6 +1,7 @@
 import DiscoveryCore
 
-/// "The newest write wins": in the end every node holds the last register of each living client.
+/// "The newest write wins": in the end every node holds the last registration of each living
+/// client.
 ///
 /// A write that only one node has is lost if that node evicts the instance and drops its tombstone.
 /// Such a write is also lost if the node is down for over 10 minutes and then restarts twice: a
@@ -8,7 +9,7 @@ import DiscoveryCore
 final class NewestWriteChecker: Checker {
     let name = "newest-write"
 
-    /// Nodes that cannot talk order two registers by their clocks, and in the order of arrival.
+    /// Nodes that cannot talk order two registrations by their clocks, and in the order of arrival.
     static let reordering: Set<FaultKind> = [.skew, .drift, .wallSteps, .slowNodes]
 
     func see(_ observation: Observation, _ world: World) -> String? {

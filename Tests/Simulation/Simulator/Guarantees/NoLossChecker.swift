@@ -1,7 +1,7 @@
 import DiscoveryCore
 
-/// "No loss": no node removes a permanent instance that has always been healthy. After the healing
-/// every node lists every healthy instance within 5 s and one interval of its checks.
+/// "No loss": no node removes a permanent instance that has always been healthy. Every node lists
+/// every healthy instance within 5 s of the partition's end, plus one interval of its checks.
 final class NoLossChecker: Checker {
     let name = "no-loss"
     let seesSteps = true
@@ -36,7 +36,7 @@ final class NoLossChecker: Checker {
                 world.freeTime(since: start) > Self.bound + world.recovery(of: provider)
             else { continue }
             return "\(host.name) does not list \(Names.text(provider.key)), which is healthy, "
-                + "\(Trace.text(world.now - world.partitionEndedAt)) s after the healing"
+                + "\(Trace.text(world.now - world.partitionEndedAt)) s after the partition"
         }
         return nil
     }
@@ -44,7 +44,7 @@ final class NoLossChecker: Checker {
     /// Nil while the instance need not be listed.
     private func owedSince(_ provider: Provider, _ world: World) -> TimeSpan? {
         var starts = facts.servingSince + [facts.wellSince[provider.index], world.partitionEndedAt]
-        // Nobody can know of the life of an instance whose client is not heard.
+        // No node can know that an instance lives if none gets its heartbeats.
         if provider.profile.patience(usual: world.options.lease) != nil,
             !world.hosts.contains(where: { host in
                 facts.pathSince(from: host, to: provider, world) ?? .max < world.partitionEndedAt
@@ -73,7 +73,8 @@ extension World {
     func recovery(of provider: Provider) -> TimeSpan {
         let profile = provider.profile
         if profile.probe != nil || !hasPorts { return profile.recovery }
-        // The port of a permanent instance is probed, and any other ends a verdict by a renewal.
+        // The port of a permanent instance is probed, and any other instance ends a crash report by
+        // a renewal.
         return profile.patience(usual: options.lease).map { $0 / 3 } ?? 30 * TimeSpan.second
     }
 }

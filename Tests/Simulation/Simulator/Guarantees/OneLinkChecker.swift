@@ -1,8 +1,8 @@
 import DiscoveryBilibiliNodes
 import DiscoveryCore
 
-/// "One bad link is nobody's death": an instance that a node of its zone hears or reaches is up at
-/// every node that talks to that one.
+/// "One bad link takes no instance out": while a node of its zone has contact with an instance, the
+/// instance is up at every node that talks to this node.
 final class OneLinkChecker: Checker {
     let name = "one-link"
     let seesSteps = true
@@ -11,7 +11,7 @@ final class OneLinkChecker: Checker {
     private static let reconnection = 6 * TimeSpan.second
     /// How long a path may take to bring back what was out or unknown: two rounds of anti-entropy.
     private static let comeback = 30 * TimeSpan.second
-    /// How often the other nodes probe a hidden instance.
+    /// How often the other nodes probe an unlisted instance.
     private static let slowProbes = TimeSpan.minute
     /// A thin link that is busy and has carried no batch for so long counts as cut.
     private static let stall = 15 * TimeSpan.second
@@ -74,6 +74,6 @@ final class OneLinkChecker: Checker {
     private func text(_ host: Host, _ verb: String, _ provider: Provider, _ age: TimeSpan) -> String
     {
         "\(host.name) \(verb) \(Names.text(provider.key)), though for \(Trace.text(age)) s it has "
-            + "talked to a node that hears or reaches it"
+            + "talked to a node that has contact with it"
     }
 }

@@ -1,7 +1,7 @@
 import DiscoveryCore
 
-/// "Healing does no harm": a node that rightly lists an instance at the healing never drops it
-/// afterwards. `UnearnedChecker` looks the other way.
+/// "The end of a partition does no harm": a node that rightly lists an instance when the partition
+/// ends never drops it afterwards. `UnearnedChecker` looks the other way.
 ///
 /// A node that has restarted from its store may list a deregistered instance until a peer has sent
 /// the deregistration.
@@ -41,7 +41,7 @@ final class PartitionEndChecker: Checker {
                 }
                 if hasTakenEarlierWithdrawal(of: change.provider, at: host, world) { continue }
                 return "\(host.name) drops \(Names.text(change.provider.key)), which is healthy, "
-                    + "\(Trace.text(world.now - world.partitionEndedAt)) s after the healing"
+                    + "\(Trace.text(world.now - world.partitionEndedAt)) s after the partition"
             }
         default: break
         }
@@ -67,7 +67,8 @@ final class PartitionEndChecker: Checker {
             facts.servingSince[host.index] ?? .max < settled,
             facts.wellSince[provider.index] ?? .max < settled
         else { return false }
-        // The node has missed a cancel, which may arrive before the register that followed it.
+        // The node has missed a deregistration, which may arrive before the registration that
+        // followed it.
         let held = world.instance(provider.key, on: host)?.version ?? .min
         let writes = world.oracle.writes(of: provider.key)
         if writes.contains(where: { $0.kind == .cancel && $0.version >= held }) { return false }

@@ -6,10 +6,10 @@ final class TrafficChecker: Checker {
     let name = "traffic"
     let seesSteps = true
 
-    /// By subject: the last order about it, and whether no crash can have lost that.
+    /// By subject: its last rule, and whether no crash can have lost the rule.
     private var last: [OperatorRule.Subject: (order: OperatorRule, isSafe: Bool)] = [:]
 
-    /// By subject: the updates at other nodes that were under way when the last order was given.
+    /// By subject: the updates at other nodes that were under way when the last rule was given.
     private var rivals: [OperatorRule.Subject: [[UInt8]]] = [:]
 
     /// By reason: the host that was given the rule. That host takes the next step.
@@ -99,7 +99,7 @@ final class TrafficChecker: Checker {
         let own = world.hosts.filter { $0.own != nil }
         let all = own.map { host in rules(at: host, world).map(\.rule) }
         return all.firstIndex { $0 != all[0] }.map {
-            "\(own[0].name) and \(own[$0].name) have different orders in force"
+            "\(own[0].name) and \(own[$0].name) have different rules in force"
         }
     }
 
@@ -114,10 +114,11 @@ final class TrafficChecker: Checker {
             if let reason, rivals[subject]?.contains(reason) == true { return false }
             return reason != nil || given.order.length >= TimeSpan.day
         }
-        return lost.keys.map(\.name).min().map { "the last order is not in force: \($0)" }
+        return lost.keys.map(\.name).min().map { "the last rule is not in force: \($0)" }
     }
 
-    /// A Go node that is compared with a node of its zone shows a living instance as that one does.
+    /// A bilibili node that is compared with a node of its zone shows a living instance as that one
+    /// does.
     private func untoldBilibiliNode(_ world: World) -> String? {
         guard world.options.faults.isDisjoint(with: [.releases, .checks, .kills, .drains]) else {
             return nil

@@ -1,7 +1,7 @@
 import DiscoveryCore
 
-/// "No unearned traffic": an instance that must pass first and never has is listed nowhere. One
-/// that a node has out by the evidence of its present failure stays out until the failure ends.
+/// "No unearned traffic": an instance that must pass first and never has is listed nowhere. An
+/// instance that a node has taken out for its present failure stays out until the failure ends.
 final class UnearnedChecker: Checker {
     let name = "unearned"
     let seesSteps = true
@@ -12,9 +12,9 @@ final class UnearnedChecker: Checker {
     }
 
     private let facts: Facts
-    /// When the first node had the evidence, by the world's time.
+    /// When the first node saw the failure, by the world's time.
     private var times: [Failure: TimeSpan] = [:]
-    /// By host and instance: the time of the evidence that the node has shown last.
+    /// By host and instance: the time of the failure that the node has shown last.
     private var shown: [Int: [InstanceKey: TimeSpan]] = [:]
     /// By host and instance: the registration that the node held then.
     private var registrations: [Int: [InstanceKey: WallTime]] = [:]
@@ -29,10 +29,10 @@ final class UnearnedChecker: Checker {
                 ["503", "refuses connections"].contains(where: { health.reason.text.ends(with: $0) }
                 )
             else { break }
-            let evidence = Failure(key: key, version: health.since)
+            let failure = Failure(key: key, version: health.since)
             // What a starting node is the first to show comes from its store, and may be old.
-            if times[evidence] == nil, host.isListening { times[evidence] = world.now }
-            shown[host.index]?[key] = times[evidence]
+            if times[failure] == nil, host.isListening { times[failure] = world.now }
+            shown[host.index]?[key] = times[failure]
             registrations[host.index, default: [:]][key] = world.instance(key, on: host)?.registered
         case .stepped(let host):
             for change in facts.changes {
@@ -63,7 +63,7 @@ final class UnearnedChecker: Checker {
             // A result that was under way when the failure began says nothing of it.
             facts.failingSince[provider.index] ?? .max < seen - 5 * TimeSpan.millisecond
         else { return nil }
-        return "\(what) has failed ever since the evidence against it"
+        return "\(what) has failed ever since it was taken out"
     }
 }
 

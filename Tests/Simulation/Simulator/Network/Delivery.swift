@@ -137,7 +137,7 @@ enum Delivery {
     /// The `code` that the answer has in JSON.
     static func code(_ answer: Outcome) -> Int { ResponseFormat.plain.code(of: answer) }
 
-    /// The answer of a Go node tells the time, but does not name the node.
+    /// The answer of a bilibili node tells the time, but does not name the node.
     static func reply(
         _ reply: BilibiliNode.Reply, to request: NodeRequest, isToBilibili: Bool, wall: WallTime
     ) -> PeerAnswer {
@@ -162,8 +162,8 @@ enum Delivery {
         return record
     }
 
-    /// A Go node may have several addresses in one, joined by commas. Nodes of this project split
-    /// them.
+    /// A bilibili node may have several addresses in one, joined by commas. Nodes of this project
+    /// split them.
     private static func split(_ content: InstanceContent) -> InstanceContent {
         let parts = content.unpacked
         guard parts.addrs.contains(where: { $0.contains(UInt8(ascii: ",")) }) else {

@@ -1,5 +1,6 @@
-/// Makes a message of exchange version 2 look as if a later release had written it: with further
-/// fields in every message, further kinds of records, keys and events, and a further bucket.
+/// Makes a message of version 2 of the replication protocol look as if a later release had written
+/// it: with further fields in every message, further kinds of records, keys and events, and a
+/// further bucket.
 ///
 /// The field numbers are those of the manual. No code is shared with the reader that is tested.
 package enum LaterRelease {

@@ -4,7 +4,7 @@ import DiscoveryCore
 /// A request on its way to a host.
 struct Message {
     enum Sender {
-        /// A call of a node. A copy that the network makes has the same number.
+        /// A call of a node. A duplicate that the network makes has the same number.
         case host(Int, incarnation: Int, call: UInt64)
         case provider(Int, serial: Int)
         case watcher(Int, serial: Int)

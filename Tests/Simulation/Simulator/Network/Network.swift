@@ -1,7 +1,7 @@
 import DiscoveryBilibiliNodes
 import DiscoveryCore
 
-/// What happens to messages between hosts: cuts, losses, delays, copies and garbage.
+/// What happens to messages between hosts: cuts, losses, delays, duplicates and garbage.
 struct Network {
     private let hostCount: Int
     private var cuts: [Int]
@@ -97,7 +97,7 @@ struct Network {
         return base + extra + repeated + from.extraDelay + to.extraDelay
     }
 
-    /// When a second copy of the same message arrives, if the network makes one.
+    /// When a duplicate of the message arrives, if the network makes one.
     mutating func secondDelay(after delay: TimeSpan) -> TimeSpan? {
         random.chance(duplication) ? delay + random.time(.zero...3 * TimeSpan.second) : nil
     }

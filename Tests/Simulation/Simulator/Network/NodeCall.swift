@@ -7,7 +7,7 @@ enum NodeRequest: Equatable {
     case fetchAll
     case exchange(Exchange)
     case write(BilibiliWrite)
-    /// Only Go nodes send this one.
+    /// Only bilibili nodes send this one.
     case set([SetRequest.Change], version: RecordVersion, isSameZone: Bool)
 
     init(_ content: PeerRequest.Content) {

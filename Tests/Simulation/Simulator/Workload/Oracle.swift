@@ -9,7 +9,7 @@ struct SourceWrite {
     let key: InstanceKey
     /// The version that the node gave the write; `.min` if the write had no effect.
     let version: RecordVersion
-    /// The signature of content and status; 0 for a cancel.
+    /// The signature of content and status; 0 for a deregistration.
     let signature: UInt64
     let host: Int
     let incarnation: Int
@@ -17,11 +17,11 @@ struct SourceWrite {
     /// The peers that the node could reach when it took the write.
     var healthy: [PeerReport] = []
     /// The hosts that held the instance then. If one of them has removed it since, it knows of the
-    /// cancel.
+    /// deregistration.
     var holders: [Int] = []
     /// When the instance that the node held before was registered.
     var registered: WallTime?
-    /// The time of its node. A cancel without effect may be kept by name in this version.
+    /// The time of its node. A deregistration without effect may be kept by name in this version.
     var wall = WallTime.min
     var isAcknowledged = false
     /// The processes that had the write when it was acknowledged.
@@ -48,7 +48,7 @@ struct Oracle {
         change(&writes[number])
     }
 
-    /// Whether the write is a `set` of a register that a cancel may have ended.
+    /// Whether the write is an update of a registration that a deregistration may have ended.
     func mayBeCancelled(_ write: SourceWrite) -> Bool {
         guard write.kind == .set, let registered = write.registered else { return false }
         return writes(of: write.key).contains {

@@ -99,7 +99,7 @@ struct Profile {
         return ((ttl ?? 0) + min(2 * period, 60)) * TimeSpan.second
     }
 
-    /// How long the probes of all nodes may take to find the service silent, nanoseconds.
+    /// How long the probes of all nodes may take to time out on the service, nanoseconds.
     var detection: TimeSpan {
         probe.map { ($0.interval * $0.failures + 2 * $0.timeout) * TimeSpan.second } ?? .zero
     }

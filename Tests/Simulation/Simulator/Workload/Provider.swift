@@ -1,15 +1,16 @@
 import DiscoveryCore
 
-/// A registered program: it registers, renews, changes, and leaves with or without a cancel.
+/// A registered program: it registers, renews, changes, and leaves with or without a
+/// deregistration.
 struct Provider {
     enum State {
         case absent
         /// The provider wants to be registered. It renews, and registers again if a node tells it
         /// to.
         case alive
-        /// The provider has sent a cancel.
+        /// The provider has sent a deregistration.
         case cancelled
-        /// The provider sends nothing any more, and has sent no cancel.
+        /// The provider sends nothing any more, and has sent no deregistration.
         case dead
     }
 

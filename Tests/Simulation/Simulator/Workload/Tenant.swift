@@ -1,18 +1,18 @@
 import DiscoveryCore
 
 /// A machine with a service that it knows only by an ID, as Consul's clients do. All tenants have
-/// the same ID. Their operators give orders by that ID, or by hostname as with Eureka.
+/// the same ID. Their operators name the service by that ID, or by hostname as with Eureka.
 struct Tenant {
     enum Action {
         case register, deregister
         /// A heartbeat that changes the status of its check.
         case report
-        /// A register with a basis.
+        /// A registration with a basis.
         case changeChecks
         case beginMaintenance, endMaintenance, beginOverride, endOverride
-        /// A register and a cancel of a machine record.
+        /// A registration and a deregistration of a machine record.
         case beginMachineMaintenance, endMachineMaintenance
-        /// A register of a check of the machine, which gets no heartbeat.
+        /// A registration of a check of the machine, which gets no heartbeat.
         case leaveCheck
 
         static let drawn: [Action] = [

@@ -12,7 +12,7 @@ extension World {
             let drawn = random.number(0...options.nodes.count - 1)
             var home = options.isBusy(provider: index) ? 0 : drawn
             // A few providers register in another zone than that of the node they ask. Not if there
-            // are Go nodes, because those do not pass on the renewals of such instances.
+            // are bilibili nodes, because those do not pass on the renewals of such instances.
             let isAstray = random.chance(50) && options.bilibiliNodes.isEmpty
             var zone = isAstray ? random.number(0...options.nodes.count - 1) : home
             if options.faults.contains(.farClients) {
@@ -182,9 +182,9 @@ extension World {
         wake(index, at: now + providers[index].random.number(100...1_000) * TimeSpan.millisecond)
     }
 
-    /// Moves the provider to this host. If there are Go nodes, it moves to the next host in its
-    /// present zone instead: Go nodes do not pass on the renewals of instances in another zone than
-    /// theirs.
+    /// Moves the provider to this host. If there are bilibili nodes, it moves to the next host in
+    /// its present zone instead: bilibili nodes do not pass on the renewals of instances in another
+    /// zone than theirs.
     private func move(_ index: Int, to host: Int) {
         let home = hosts[providers[index].host].zone
         var host = host

@@ -1,8 +1,8 @@
 import DiscoveryCore
 
-/// Operators' traffic orders.
+/// Operators' traffic rules.
 extension FaultPlan {
-    /// Few subjects, so that orders at different nodes meet.
+    /// Few subjects, so that rules at different nodes meet.
     func drawTrafficRules(_ options: Options, _ random: inout SplitMix64) -> [(TimeSpan, Fault)] {
         let end = options.seconds * TimeSpan.second
         let hostCount = options.nodes.reduce(0, +)
@@ -26,13 +26,13 @@ extension FaultPlan {
             let subject = subjects[random.number(0...subjects.count - 1)]
             let short = random.time(TimeSpan.second...max(TimeSpan.second, end / 2))
             let lasting = subject.evacuatedZone == nil ? OperatorRule.endless : TimeSpan.day
-            var order = OperatorRule(length: random.chance(250) && !mayEndLate ? short : lasting)
-            if subject.kind == .schedule || random.chance(300) { order.length = .zero }
-            order.reason = Array("\(random.next())".utf8)
-            order.percent = Int64(random.number(50...100))
-            if subject.kind == .machine { order.coversAllZones = order.percent > 75 }
-            order.shares = [.init(zone: zone(&random), weight: Int64(random.number(1...3)))]
-            let request = TrafficRequest(subject, order, isForced: true)
+            var rule = OperatorRule(length: random.chance(250) && !mayEndLate ? short : lasting)
+            if subject.kind == .schedule || random.chance(300) { rule.length = .zero }
+            rule.reason = Array("\(random.next())".utf8)
+            rule.percent = Int64(random.number(50...100))
+            if subject.kind == .machine { rule.coversAllZones = rule.percent > 75 }
+            rule.shares = [.init(zone: zone(&random), weight: Int64(random.number(1...3)))]
+            let request = TrafficRequest(subject, rule, isForced: true)
             return (
                 random.time(.nanosecond...end - .nanosecond),
                 .steer(random.number(0...hostCount - 1), request)
@@ -85,7 +85,7 @@ extension World {
         take(.steer(request), at: host)
     }
 
-    /// Whether a node that drops traffic orders runs, and so may keep them from others.
+    /// Whether a node that drops traffic rules runs, and so may keep them from others.
     var dropsTrafficRules: Bool {
         options.faults.contains(.traffic)
             && hosts.contains { $0.own != nil && $0.release == .earlier }

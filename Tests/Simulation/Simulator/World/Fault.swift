@@ -3,7 +3,7 @@ import DiscoveryCore
 /// The kinds of faults a seed may have; their names are arguments of `simulate --with` and
 /// `--without`.
 package enum FaultKind: String, CaseIterable, Sendable {
-    /// Some nodes are Go nodes. That is no fault, but tests the others as much as one.
+    /// Some nodes are bilibili nodes. That is no fault, but tests the others as much as one.
     case bilibiliNodes = "go"
     case loss
     case duplication
@@ -59,7 +59,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case machineCuts = "machine-cuts"
     /// A firewall drops the calls of one node to another, but not those in the other direction.
     case firewalls
-    /// Machines share the ID of a service, deregister it, and give it orders. No fault either.
+    /// Machines share the ID of a service, deregister it, and take other operator actions on it. No
+    /// fault either.
     case actions
     /// Operators give traffic rules of every kind. No fault either.
     case traffic
@@ -153,7 +154,7 @@ enum Fault {
     case schedule(Int, app: Int, revision: Int)
     /// An operator drains the instance of a provider, or puts it back (nil), by asking this host.
     case drain(Int, provider: Int, length: TimeSpan?)
-    /// An operator gives this host a traffic order.
+    /// An operator gives this host a traffic rule.
     case steer(Int, TrafficRequest)
     /// The machine of a `Tenant`, or its operator, asks this host.
     case tenant(Int, Tenant.Action, host: Int)

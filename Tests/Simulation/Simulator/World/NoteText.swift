@@ -25,8 +25,8 @@ struct NoteText {
         case .ruleChanged(.drain(let key), let drain):
             NoteText(what: "drained", key: key) { " for \(Trace.text(drain.length)) s" }
         case .ruleExpired(.drain(let key)): NoteText(what: "undrained", key: key) { "" }
-        case .ruleChanged(let subject, let order):
-            NoteText(what: order.isEnd ? "ended" : "ordered", key: subject.key) { "" }
+        case .ruleChanged(let subject, let rule):
+            NoteText(what: rule.isEnd ? "ended" : "ordered", key: subject.key) { "" }
         case .ruleExpired(let subject): NoteText(what: "expired", key: subject.key) { "" }
         case .critical(let key, _): NoteText(what: "critical", key: key) { "" }
         case .recovered(let key): NoteText(what: "recovered", key: key) { "" }

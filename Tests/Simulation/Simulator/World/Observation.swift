@@ -23,9 +23,9 @@ enum Observation {
     case scheduled(Host, AppKey)
     /// An operator is about to drain the instance, or to put it back.
     case ordered(InstanceKey, length: TimeSpan?)
-    /// The node has carried out the order of an operator.
+    /// The node has carried out an operator action.
     indirect case drained(Host, DrainReport)
-    /// An operator is about to give a traffic order, and has got the response.
+    /// An operator is about to give a traffic rule, and has got the response.
     indirect case steering(TrafficRequest)
     indirect case steered(TrafficReport)
     /// The node is about to carry out a request about a tenant. `held`: what it has of that.

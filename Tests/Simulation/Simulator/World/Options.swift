@@ -6,7 +6,7 @@ package struct Options: Sendable {
     package var seed: UInt64
     /// How many nodes each zone has.
     var nodes: [Int] = [1]
-    /// The indexes of the nodes that are Go nodes.
+    /// The indexes of the nodes that are bilibili nodes.
     var bilibiliNodes: [Int] = []
     var providers = 10
     var watchers = 5
@@ -86,7 +86,7 @@ package struct Options: Sendable {
             for node in 0..<count where random.chance(400) { bilibiliNodes.append(node) }
             if bilibiliNodes.count == count { bilibiliNodes.removeLast() }
         }
-        // A Go node forgets nodes that are not in its registry, even its seeds.
+        // A bilibili node forgets nodes that are not in its registry, even its seeds.
         if !bilibiliNodes.isEmpty { faults.remove(.fewSeeds) }
         drawLater()
         drawHealth()
@@ -133,7 +133,7 @@ package struct Options: Sendable {
         }
     }
 
-    /// Beside these, a node may rightly fail to hear its peers' memory, or to refill its store.
+    /// Beside these, a node may rightly fail to learn its peers' history, or to refill its store.
     private static let hidingStores: Set<FaultKind> = [
         .releases, .garbage, .tightLimits, .brokenNode, .bilibiliNodes,
     ]
@@ -330,7 +330,7 @@ package struct Options: Sendable {
 
     package var description: String {
         let kinds = activeFaults.map(\.rawValue).joined(separator: ",")
-        return "seed \(seed): nodes per zone \(nodes), Go nodes \(bilibiliNodes), "
+        return "seed \(seed): nodes per zone \(nodes), bilibili nodes \(bilibiliNodes), "
             + "\(providers) providers, \(watchers) watchers, \(apps) apps, "
             + "faults for \(seconds) s, "
             + "lease \(lease / TimeSpan.second) s, ceiling \(ceiling / TimeSpan.second) s, "
@@ -361,7 +361,7 @@ package struct Options: Sendable {
         // them is compared with the third one, and only then are the two compared with each other.
         let rejoining = faults.contains(.fewSeeds) ? 20 * TimeSpan.second : .zero
         if bilibiliNodes.isEmpty { return 20 * TimeSpan.second + rejoining }
-        // During its startup protection a Go node answers no reads of other nodes either.
+        // During its startup protection a bilibili node answers no reads of other nodes either.
         let protection = startupProtection > .zero ? BilibiliNode.startupProtection : .zero
         return 20 * TimeSpan.second + rejoining + fetchAllInterval + protection
     }

@@ -11,7 +11,7 @@ struct Trace {
 
     static let legend = """
              time s  who      what      details
-             (n0 n1: nodes of ours, g2: Go nodes, p3: providers, w4: watchers;
+             (n0 n1: nodes of ours, g2: bilibili nodes, p3: providers, w4: watchers;
              v: version in seconds after the epoch of the run, -> sent, <- answer)
         """
 

@@ -16,7 +16,8 @@ extension World {
     }
 
     /// Most of these take the write with the highest version for the last one, and the status of
-    /// its client for that of the instance. With wild clocks, orders or health, that is wrong.
+    /// its client for that of the instance. With wild clocks, operator actions or health, that is
+    /// wrong.
     private static func mechanisms(_ faults: Set<FaultKind>) -> [any Checker] {
         if faults.contains(.drains) { return [DrainChecker()] }
         if faults.contains(.checks) {

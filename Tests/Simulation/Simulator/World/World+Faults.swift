@@ -2,8 +2,7 @@ import DiscoveryCore
 
 extension World {
     func apply(_ fault: Fault) {
-        // All faults ended when the world healed. Of what was planned for later, only these still
-        // happen.
+        // All faults have ended. Of what was planned for later, only these still happen.
         if phase != .faults {
             switch fault {
             case .start, .pause(_, isPaused: false), .act, .stepWall: break

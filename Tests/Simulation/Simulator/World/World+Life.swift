@@ -166,7 +166,7 @@ extension World {
         }
     }
 
-    // MARK: Go nodes
+    // MARK: bilibili nodes
 
     func receive(_ message: Message, at host: Host, _ node: BilibiliNode) {
         let id = RequestID(nextRequest)

@@ -24,8 +24,8 @@ extension World {
         switch writing.kind {
         case .register, .set:
             guard let after, after.version != writing.before?.version else {
-                // The node has refused the write. A `set` may also be queued for a later step: then
-                // its version is unknown.
+                // The node has refused the write. An update may also be queued for a later step:
+                // then its version is unknown.
                 if writing.kind == .set { oracle.markUncertain(writing.key) }
                 return add(writing, version: .min, signature: 0)
             }

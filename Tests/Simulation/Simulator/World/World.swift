@@ -166,7 +166,7 @@ package final class World {
         if hosts.contains(where: { $0.own?.node.isProtectedAtStart == true }) {
             end += options.startupProtection
         }
-        // A node that protects its instances must still hear that they renew again.
+        // A node that protects its instances must still learn that they renew again.
         if hosts.contains(where: { $0.own?.node.isSelfPreserving == true }) {
             end = max(end, now + options.lease / 3 + 15 * TimeSpan.second)
         }
