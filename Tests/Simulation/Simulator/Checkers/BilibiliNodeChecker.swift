@@ -4,7 +4,7 @@ import DiscoveryCore
 /// Checks that a bilibili node that lacks an instance is told of it, and that a newer version on a
 /// bilibili node is taken over.
 final class BilibiliNodeChecker: Checker {
-    let name = "go-nodes"
+    let name = "bilibili-nodes"
     let seesSteps = true
     private static let bound = 5 * TimeSpan.second
 
