@@ -100,4 +100,29 @@ import Testing
         #expect(nodes[1].hear([late]).newer.map(\.key) == [key("a")])
         #expect(critical == [false, false, false])
     }
+
+    /// The registration may come before, between or after the probes. A refusal from the old
+    /// process may arrive after the registration, and the registration may reach d1 late.
+    @Test(arguments: 0..<3, 0..<8)
+    func `a provider that restarts at once is listed without a heartbeat`(node: Int, ticks: Int) {
+        let tick = 25 * TimeSpan.millisecond
+        var channel: UInt32 = 1
+        for transit in [.zero, tick, 6 * tick] {
+            cluster.transit = { _, _ in transit }
+            nodes[0].close(channel)
+            for _ in 0..<ticks {
+                nodes[0].answerProbes { _ in .refused(port: 8080) }
+                cluster.wait(tick)
+            }
+            nodes[node].register("a", on: channel + 1)
+            cluster.wait(TimeSpan.millisecond)
+            nodes[0].answerProbes { _ in .refused(port: 8080) }
+            run(.open)
+            #expect(critical == [false, false, false], "with a transit of \(transit)")
+
+            channel += 2
+            nodes[0].register("a", on: channel)
+            run(.open)
+        }
+    }
 }
