@@ -165,7 +165,7 @@ struct TestCall {
         (request.headers, request.body) = (headers, body)
     }
 
-    mutating func useTLS(_ authorities: TrustedAuthorities, port: UInt16) {
+    mutating func useTLS(_ authorities: TrustedCAs, port: UInt16) {
         request.address = CallAddress(
             host: request.address.host, port: request.address.port, authorities: authorities,
             dialedPort: port)

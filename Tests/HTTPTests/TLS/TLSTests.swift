@@ -32,7 +32,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
             var call = TestCall(
                 id: 1, host: "h", port: 1, method: .get, target: "/", timeoutMilliseconds: 1,
                 replyBytesMax: 1)
-            call.useTLS(try TrustedAuthorities(file: nil), port: 2)
+            call.useTLS(try TrustedCAs(file: nil), port: 2)
             return call.request.address
         }
         #expect(Set(addresses).count == 10)
@@ -196,7 +196,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         let (chain, key) = (folder.path(of: "node.crt"), folder.path(of: "node.key"))
         try SelfSigned.make(chain: chain, key: key, name: "node")
         let server = try TestServer(certificate: try Certificate(chain: chain, key: key))
-        func answer(_ host: String, _ authorities: TrustedAuthorities) -> Event? {
+        func answer(_ host: String, _ authorities: TrustedCAs) -> Event? {
             var call = TestCall(
                 id: 1, host: host, port: 1, method: .get, target: "/x",
                 timeoutMilliseconds: 10_000, replyBytesMax: 1000)
@@ -204,14 +204,14 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
             server.call(call)
             return server.events.next()
         }
-        let trusted = try TrustedAuthorities(file: chain)
+        let trusted = try TrustedCAs(file: chain)
         func reason(_ event: Event?) -> String {
             if case .failed(_, .unreachable(let reason)) = event { reason } else { "" }
         }
         #expect(reason(answer("localhost", trusted)).contains("hostname mismatch"))
         try SelfSigned.make(
             chain: folder.path(of: "other.crt"), key: folder.path(of: "other.key"), name: "other")
-        let others = try TrustedAuthorities(file: folder.path(of: "other.crt"))
+        let others = try TrustedCAs(file: folder.path(of: "other.crt"))
         #expect(reason(answer("127.0.0.1", others)).contains("self-signed certificate"))
         for _ in 0..<2 {
             #expect(answer("127.0.0.1", trusted) == .answered(1, 200, "yes", "get /x| - "))
@@ -234,7 +234,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         var call = TestCall(
             id: 1, host: "127.0.0.1", port: 1, method: .get, target: "/x",
             timeoutMilliseconds: 10_000, replyBytesMax: 1000)
-        call.useTLS(try TrustedAuthorities(file: chain), port: server.port)
+        call.useTLS(try TrustedCAs(file: chain), port: server.port)
         server.group.handles[0].perform { [request = call.request, events = server.events] loop in
             loop.call(request) { events.add(Event(1, $0)) }
             // Stands for the other work of the turn.
@@ -256,7 +256,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
             var call = TestCall(
                 id: 1, host: "127.0.0.1", port: 1, method: .get, target: "/certified",
                 timeoutMilliseconds: 10_000, replyBytesMax: 1000)
-            let trusted = try TrustedAuthorities(
+            let trusted = try TrustedCAs(
                 file: path("node.crt"), own: own.map { (chain: $0, key: $1) })
             call.useTLS(trusted, port: server.port)
             server.call(call)
@@ -289,7 +289,7 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         var call = TestCall(
             id: 1, host: "127.0.0.1", port: 1, method: .get, target: "/certified",
             timeoutMilliseconds: 10_000, replyBytesMax: 1000)
-        let trusted = try TrustedAuthorities(
+        let trusted = try TrustedCAs(
             file: path("node.crt"), own: (path("client.crt"), path("client.key")))
         call.useTLS(trusted, port: server.port)
         func isServed() -> Bool {

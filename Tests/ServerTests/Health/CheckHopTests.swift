@@ -65,10 +65,10 @@ import Testing
 
     @Test func `an obstacle skips only the first request`() throws {
         let first = try hop("http://h/")
-        #expect(first.conclusion(from: first.result(barredBy: "x")) == .skipped("x"))
+        #expect(first.finalResult(from: first.result(barredBy: "x")) == .skipped("x"))
         let next = try first.following(302, to: Array("//g".utf8))
         let expected = "redirects to http://g, which is not called: x"
-        #expect(next.conclusion(from: next.result(barredBy: "x")) == .inconclusive(expected))
+        #expect(next.finalResult(from: next.result(barredBy: "x")) == .inconclusive(expected))
     }
 
     @Test func `redirects are bounded for each target, and in all`() {

@@ -12,7 +12,7 @@ from truth import STORE_RETRY, Cluster, Life, during, surely_during
 
 # Seconds. Every deadline has this much added for a busy machine.
 SLACK = 2
-BACK_AFTER_HEALING = 5 + max(INTERVAL, TIMEOUT) + SLACK
+BACK_AFTER_CUT = 5 + max(INTERVAL, TIMEOUT) + SLACK
 BACK_BY_PATH = 12 + INTERVAL + SLACK
 BACK_FROM_HIDING = 70 + SLACK
 OUT_BY_PROBE = FAILURES * INTERVAL + 2 * TIMEOUT + 5 + SLACK
@@ -24,7 +24,7 @@ OUT_IF_UNREACHABLE = 15 + SLACK
 ZONE_LOST = 5 + 30 + SLACK
 # How long a node may act on a time-out that has ended, or serve what it has stored.
 MOMENT = FAILURES * INTERVAL + 2 * TIMEOUT + SLACK
-# For this long, a wrong list counts as the harm of a healing.
+# For this long, a wrong list counts as harm by the end of a partition.
 AFTERMATH = 15
 # How much later than beside a stopped node the lists may be right beside a broken one.
 BROKEN_NODE = 30
@@ -32,7 +32,7 @@ BROKEN_NODE = 30
 
 class Guarantee(enum.Enum):
     NO_LOSS = "no loss"
-    HEALING = "the end of a partition does no harm"
+    CUT_ENDS = "the end of a partition does no harm"
     BAD_LINK = "one bad link"
     UNEARNED = "no unearned traffic"
     NEWEST = "newest write wins"
@@ -65,7 +65,7 @@ def steered(cluster: Cluster, lever: Lever, node: str) -> Iterator[tuple[bool, S
                 turn.ordered, turn.acknowledged)):
             last = onward(turn.acknowledged) & ~union(
                 onward(later.ordered) for later in turns[index + 1:])
-            spread = (last & cluster.whole & ~cluster.stalled).lasted(BACK_AFTER_HEALING)
+            spread = (last & cluster.whole & ~cluster.stalled).lasted(BACK_AFTER_CUT)
             yield turn.is_on, (last & ~forgetful).since(spread)
 
 
@@ -126,15 +126,15 @@ class Promises:
         self.paths = {node: life.paths(node) for node in NODES}
         changed = life.rewritten | life.drained | life.removed
         if self.kind.is_unchecked:
-            rechecked = (life.whole & life.healthy).lasted(WITHOUT_CHECK - BACK_AFTER_HEALING)
+            rechecked = (life.whole & life.healthy).lasted(WITHOUT_CHECK - BACK_AFTER_CUT)
             changed |= (~rechecked).since(during(life.failures) | self.timed_out())
-        self.due = (life.whole & life.healthy & self.calling & ~changed).lasted(BACK_AFTER_HEALING)
+        self.due = (life.whole & life.healthy & self.calling & ~changed).lasted(BACK_AFTER_CUT)
         # After a write, only a whole network is sure to bring all nodes the same record.
         self.known = ~(~self.due).since(changed)
         # A register starts the checks anew, and a drain hides what they have found.
         self.undisturbed = ~(~self.due).since(life.rewritten | life.drained)
-        healings = life.whole.starts() & onward(1)
-        self.aftermath = life.whole.since(healings) & healings.extended(AFTERMATH)
+        cut_ends = life.whole.starts() & onward(1)
+        self.aftermath = life.whole.since(cut_ends) & cut_ends.extended(AFTERMATH)
         self.hidden = self.may_be_hidden()
         self.overdue = self.past_deadline()
 
@@ -147,9 +147,9 @@ class Promises:
             return
         kept, learnt = self.kept(node), self.learnt(node)
         yield demand(Guarantee.NO_LOSS, self.due, True, "is missing from a whole network")
-        yield demand(Guarantee.HEALING, kept, True, "is dropped after the healing")
-        yield demand(Guarantee.HEALING, learnt & self.aftermath, False,
-                     "fails, and is let in after the healing")
+        yield demand(Guarantee.CUT_ENDS, kept, True, "is dropped after the partition")
+        yield demand(Guarantee.CUT_ENDS, learnt & self.aftermath, False,
+                     "fails, and is let in after the partition")
         yield demand(Guarantee.BAD_LINK, self.vouched(node) & ~self.due & ~kept, True,
                      "is missing, though the node can call a node that has contact with it")
         yield demand(Guarantee.UNEARNED, learnt & ~self.aftermath, False,
@@ -274,7 +274,7 @@ class Promises:
         return union(
             between(order.acknowledged, fault.end - EDGE).since(
                 (cluster.whole & ~cluster.stalled & onward(order.acknowledged)).lasted(
-                    BACK_AFTER_HEALING))
+                    BACK_AFTER_CUT))
             for fault in faults for order in self.life.orders
             if order.keeps_out and fault.begin <= order.ordered < fault.end
             and order.acknowledged < fault.end - EDGE and not cluster.may_lose(order))
@@ -282,7 +282,7 @@ class Promises:
     def newest(self) -> Iterator[Demand]:
         life = self.life
         spread = (self.cluster.whole & ~self.cluster.stalled & ~life.rewritten).lasted(
-            BACK_AFTER_HEALING)
+            BACK_AFTER_CUT)
         for write in life.writes:
             if write.port == life.instance.port:
                 continue

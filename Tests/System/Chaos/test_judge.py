@@ -85,20 +85,20 @@ class Judges(unittest.TestCase):
 
     def test_only_a_node_that_was_about_to_may_drop_after_the_partition(self) -> None:
         self.assertEqual(broken(history_of(ALONE), missing(36, 37, "a1")), set())
-        self.assertEqual(broken(history_of(ALONE), missing(36, 37, "a2")), {Guarantee.HEALING})
+        self.assertEqual(broken(history_of(ALONE), missing(36, 37, "a2")), {Guarantee.CUT_ENDS})
 
     def test_a_lease_may_run_out_where_its_zone_was_out_of_reach(self) -> None:
         zones = Fault(20, 26, Effect.CUT, "", both_ways(["b1"], ["a1", "a2", "a3"]))
-        for kind, expected in ("lease", set()), ("consul-ttl", {Guarantee.HEALING}):
+        for kind, expected in ("lease", set()), ("consul-ttl", {Guarantee.CUT_ENDS}):
             history = history_of(zones, kind=kind)
             history.beats = [Beat("web", "a1", time, time, Reply.ACCEPTED) for time in range(60)]
             self.assertEqual(broken(history, missing(27, 28, "b1")), expected)
-            self.assertEqual(broken(history, missing(27, 28, "b2")), {Guarantee.HEALING})
+            self.assertEqual(broken(history, missing(27, 28, "b2")), {Guarantee.CUT_ENDS})
 
     def test_the_end_of_a_partition_lets_no_failing_instance_in(self) -> None:
         self.assertEqual(
             broken(history_of(ALONE, ERRORS), lambda _, t: PORT if t < 12 or t == 36 else None),
-            {Guarantee.HEALING})
+            {Guarantee.CUT_ENDS})
 
     def test_one_bad_link_takes_nobody_out(self) -> None:
         link = Fault(20, 35, Effect.CUT, "", calls(["a1"], ["am1"]))

@@ -10,7 +10,7 @@ from spans import ALWAYS, NEVER, Spans, at_least, between, intersection, onward,
 # Seconds that a store may take to sync a write, and to try again after a full disk.
 SYNC = 2 + 1
 STORE_RETRY = 10 + SYNC
-# Seconds that a node may take to reach a peer after a healing: a lease can run out meanwhile.
+# Seconds that a node may take to reach a peer after a cut: a lease can run out meanwhile.
 RECONNECT = 3
 # Seconds until the checking node has next asked for indirect checks, after a time-out.
 REVIEW = 11

@@ -4,14 +4,14 @@ package struct CallAddress: Hashable, Sendable {
     package let host: String
     package let port: UInt16
     /// nil: without TLS. Otherwise the host needs a certificate of one of these CAs.
-    let authorities: TrustedAuthorities?
+    let authorities: TrustedCAs?
     /// Differs from `port` if the host is known by its plain port, but serves TLS at another one.
     let dialedPort: UInt16
     /// Names that stand for this host and others. A certificate for one of them is good too.
     let aliases: [String]
 
     package init(
-        host: String, port: UInt16, authorities: TrustedAuthorities? = nil,
+        host: String, port: UInt16, authorities: TrustedCAs? = nil,
         dialedPort: UInt16? = nil, aliases: [String] = []
     ) {
         (self.host, self.port) = (host, port)

@@ -57,7 +57,7 @@ package struct ProbeRequest: Sendable {
 }
 
 /// Whose certificates a probe accepts, and the name or IP address that they must have.
-package typealias ProbeTLS = (authorities: TrustedAuthorities, host: String)
+package typealias ProbeTLS = (authorities: TrustedCAs, host: String)
 
 /// Connects to a port, sends nothing or one request, and closes. Loop thread only. Owned by
 /// `EventLoop.probes` until it has its result.

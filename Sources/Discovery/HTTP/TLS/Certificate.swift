@@ -36,7 +36,7 @@ package final class Certificate: Sendable {
 }
 
 /// Whose certificates this process trusts when it calls others over TLS.
-package final class TrustedAuthorities: Sendable {
+package final class TrustedCAs: Sendable {
     let context: TLSContext
     /// The validity of the certificate that is shown to servers; nil without one.
     package let ownValidity: Validity?
@@ -51,8 +51,8 @@ package final class TrustedAuthorities: Sendable {
     }
 
     /// Takes any certificate. Only for health checks that ask for this.
-    package static func anyone() throws(TLSProblem) -> TrustedAuthorities {
-        try TrustedAuthorities()
+    package static func anyone() throws(TLSProblem) -> TrustedCAs {
+        try TrustedCAs()
     }
 
     private init() throws(TLSProblem) {
@@ -62,8 +62,8 @@ package final class TrustedAuthorities: Sendable {
 }
 
 /// Two readings of one file are not equal, because the file may have changed in between.
-extension TrustedAuthorities: Hashable {
-    package static func == (one: TrustedAuthorities, other: TrustedAuthorities) -> Bool {
+extension TrustedCAs: Hashable {
+    package static func == (one: TrustedCAs, other: TrustedCAs) -> Bool {
         one === other
     }
 

@@ -21,7 +21,7 @@ internal import Glibc
 
     /// The client's side. The server needs a certificate for one of `hosts`, which are names or a
     /// single IP address. Call `shakeHands` before anything else. nil if memory has run out.
-    init?(_ authorities: TrustedAuthorities, for hosts: [String], on descriptor: Int32) {
+    init?(_ authorities: TrustedCAs, for hosts: [String], on descriptor: Int32) {
         guard let session = unsafe SSL_new(authorities.context.pointer) else { return nil }
         unsafe self.session = session
         guard !hosts.isEmpty, unsafe SSL_set_fd(session, descriptor) == 1 else { return nil }

@@ -41,7 +41,7 @@ struct EurekaWrites {
         if sent.warnings.isEmpty { return decoded }
         let name = Message.quote(path.text("app") ?? "")
         let mistakes = sent.warnings.prefix(3).joined(separator: " | ")
-        return .logging("a likely mistake in a register of \(name): \(mistakes)", decoded)
+        return .logging("a likely mistake in a registration of \(name): \(mistakes)", decoded)
     }
 
     /// A client whose data is newer is told 404, on which it registers.

@@ -54,7 +54,7 @@ package final class NativeDecoder {
                         let slip = reader.slip(query, body, header)
                     {
                         return .logging(
-                            "a likely mistake in a register of the native API: \(slip)",
+                            "a likely mistake in a registration of the native API: \(slip)",
                             .operation(operation))
                     }
                     return .operation(operation, Self.encoder(format, for: request))

@@ -8,7 +8,7 @@ struct NodeTLS: Sendable {
     /// For the admin port. It asks for no client certificate, which a health probe cannot show.
     let adminCertificate: Certificate
     /// For the calls to other nodes; nil: they are made without TLS.
-    let calls: (authorities: TrustedAuthorities, port: UInt16)?
+    let calls: (authorities: TrustedCAs, port: UInt16)?
     /// The CA of `tls.ca` and `tls.client_ca` that expires first.
     let nextCA: Validity?
 
@@ -45,7 +45,7 @@ struct NodeTLS: Sendable {
         }
         // Only shown where it is needed: a node whose `client_ca` does not know the CA of this
         // certificate would end the connection.
-        let authorities = try TrustedAuthorities(
+        let authorities = try TrustedCAs(
             file: settings.authorities.isEmpty ? nil : settings.authorities,
             own: settings.clients == .require ? (settings.certificate, settings.key) : nil)
         calls = (authorities, port)

@@ -53,7 +53,7 @@ struct CheckHop {
     }
 
     /// The result of the run, if this request is its last.
-    func conclusion(from result: CheckRun.Result) -> CheckRun.Result {
+    func finalResult(from result: CheckRun.Result) -> CheckRun.Result {
         if count == 0 { return result }
         let (way, isLenient) = ("redirects to \(origin)", check.redirects == .lenient)
         return switch result {

@@ -17,7 +17,7 @@ final class CheckRunner {
     private unowned let loop: EventLoop
     private let policy: ProbePolicy
     /// By whether they verify. Made at first use, because reading the system's takes a while.
-    private var authorities: [Bool: TrustedAuthorities] = [:]
+    private var authorities: [Bool: TrustedCAs] = [:]
     private var budget = RedirectBudget()
     /// Until the next turn takes them.
     private var results: [Input] = []
@@ -111,7 +111,7 @@ final class CheckRunner {
         guard check.usesTLS else { return nil }
         let verifies = check.verifiesCertificate
         if authorities[verifies] == nil {
-            authorities[verifies] = verifies ? try TrustedAuthorities(file: nil) : try .anyone()
+            authorities[verifies] = verifies ? try TrustedCAs(file: nil) : try .anyone()
         }
         return authorities[verifies].map { ($0, check.serverName ?? check.writtenHost) }
     }
@@ -165,6 +165,6 @@ final class CheckRunner {
     }
 
     private func finish(_ flight: Flight, _ result: CheckRun.Result) {
-        results.append(.checked(flight.run.id, flight.hop.conclusion(from: result)))
+        results.append(.checked(flight.run.id, flight.hop.finalResult(from: result)))
     }
 }

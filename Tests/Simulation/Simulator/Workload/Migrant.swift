@@ -32,7 +32,7 @@ enum Migrant {
 extension World {
     func carryOut(_ action: Migrant.Action, at host: Host) {
         guard takesActions(host) else { return }
-        trace.add(now, host.name, "ordered", "\(action) \(Names.text(Migrant.key))")
+        trace.add(now, host.name, "operator", "\(action) \(Names.text(Migrant.key))")
         lastChange = now
         var batch = Batch()
         let operation: Operation =

@@ -46,7 +46,7 @@ extension World {
         guard takesActions(host), (instance(key, on: host) != nil) == (action == .reportDown) else {
             return
         }
-        trace.add(now, host.name, "ordered", "\(action) \(Names.text(key))")
+        trace.add(now, host.name, "operator", "\(action) \(Names.text(key))")
         lastChange = now
         let permanent = Successor.registration(of: key, lease: Declarations.permanent)
         let operations =

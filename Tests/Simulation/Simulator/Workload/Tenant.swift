@@ -117,7 +117,7 @@ extension World {
         guard found.isComplete,
             let operation = operation(action, of: tenant, found, at: host, &batch)
         else { return }
-        trace.add(now, host.name, "ordered", "\(action) \(Names.text(key))")
+        trace.add(now, host.name, "operator", "\(action) \(Names.text(key))")
         see(.commanded(host, tenant, action, held: found.instance))
         lastChange = now
         batch.inputs.append(.requested(World.operatorRequest, operation))

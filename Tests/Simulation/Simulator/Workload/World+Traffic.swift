@@ -79,7 +79,7 @@ extension World {
         guard host.own != nil, host.isListening, !host.isPaused, host.release != .earlier else {
             return
         }
-        trace.add(now, host.name, request.rule.isEnd ? "ends" : "orders", request.subject.name)
+        trace.add(now, host.name, request.rule.isEnd ? "ends" : "sets", request.subject.name)
         see(.steering(request))
         lastChange = now
         take(.steer(request), at: host)

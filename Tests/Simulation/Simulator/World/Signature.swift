@@ -47,10 +47,10 @@ enum Signature {
         case .exchange(.compare): "compare"
         case .exchange(.entries): "entries"
         case .exchange(.events): "events"
-        case .exchange(.eventSync): "history"
+        case .exchange(.eventSync): "event-sync"
         case .exchange(.consumers): "consumers"
-        case .exchange(.checkRequests): "inquiries"
-        case .exchange(.zoneResults(let query)): query.after == nil ? "notice" : "conclusions"
+        case .exchange(.checkRequests): "checks"
+        case .exchange(.zoneResults(let query)): query.after == nil ? "notice" : "zone-results"
         }
     }
 
@@ -97,7 +97,7 @@ enum Signature {
                 case .critical: "critical"
                 case .rule(let drain) where record.key.isDrain:
                     drain.isEnd ? "undrained" : "drained"
-                case .rule(let rule): rule.isEnd ? "ended" : "ordered"
+                case .rule(let rule): rule.isEnd ? "ended" : "set"
                 }
             return " \(verb) \(Names.text(record.key)) \(Trace.version(record.version)) "
                 + "(\(Trace.text(record.age)))"

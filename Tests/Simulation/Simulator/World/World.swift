@@ -133,7 +133,7 @@ package final class World {
         see(.willHeal)
         phase = .partitionEnded
         partitionEndedAt = now
-        trace.add(now, "", "heal", "all faults end")
+        trace.add(now, "", "recovery", "all faults end")
         network.endPartition()
         slowLinks?.thinSince = nil
         for index in providers.indices { providers[index].offSince = nil }

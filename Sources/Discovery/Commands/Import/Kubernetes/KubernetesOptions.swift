@@ -29,10 +29,10 @@ struct KubernetesOptions: ParsableArguments {
         let server = try server()
         // The pod's own token goes to no other server.
         let own = api == nil ? Self.account : nil
-        var authorities: TrustedAuthorities?
+        var authorities: TrustedCAs?
         do {
             if server.isSecure {
-                authorities = try TrustedAuthorities(file: authority ?? own.map { "\($0)/ca.crt" })
+                authorities = try TrustedCAs(file: authority ?? own.map { "\($0)/ca.crt" })
             }
         } catch {
             throw .broken("--api-ca: \(error)")

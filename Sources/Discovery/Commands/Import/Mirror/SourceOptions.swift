@@ -57,7 +57,7 @@ struct SourceOptions: ParsableArguments {
     }
 
     private func authorities(for endpoint: ServerAddress, _ variable: (String) -> String?)
-        throws(CommandFailure) -> TrustedAuthorities?
+        throws(CommandFailure) -> TrustedCAs?
     {
         guard endpoint.isSecure else {
             if ca == nil { return nil }
@@ -65,7 +65,7 @@ struct SourceOptions: ParsableArguments {
         }
         do throws(TLSProblem) {
             let own = variable("CLIENT_CERT").map { ($0, variable("CLIENT_KEY") ?? $0) }
-            return try TrustedAuthorities(file: ca ?? variable("CACERT"), own: own)
+            return try TrustedCAs(file: ca ?? variable("CACERT"), own: own)
         } catch {
             throw .broken("the certificates for the source: \(error)")
         }

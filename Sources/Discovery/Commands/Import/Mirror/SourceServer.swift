@@ -33,14 +33,14 @@ struct SourceServer: Sendable {
     var deadline = Deadline.none
     /// Worth the server's time only for large responses.
     var asksForGzip = false
-    private let authorities: TrustedAuthorities?
+    private let authorities: TrustedCAs?
     private let client: BlockingHTTPClient
     private let pace = RequestPace()
 
     /// Enough for some 200,000 instances in one response.
     private static let bytesMax = 1 << 28
 
-    init(_ kind: String, at endpoint: ServerAddress, trusting authorities: TrustedAuthorities?)
+    init(_ kind: String, at endpoint: ServerAddress, trusting authorities: TrustedCAs?)
         throws(CommandFailure)
     {
         (self.kind, self.endpoint, self.authorities) = (kind, endpoint, authorities)

@@ -61,7 +61,7 @@ final class BlockingHTTPClient: Sendable {
 
 extension CallAddress {
     /// The CAs are used only if the endpoint asks for TLS.
-    init(_ endpoint: ServerAddress, _ authorities: TrustedAuthorities?, aliases: [String] = []) {
+    init(_ endpoint: ServerAddress, _ authorities: TrustedCAs?, aliases: [String] = []) {
         self.init(
             host: endpoint.host, port: endpoint.port,
             authorities: endpoint.isSecure ? authorities : nil, aliases: aliases)

@@ -11,7 +11,7 @@ final class CommandCredentials: Sendable {
         /// Empty: none.
         var token: String
         /// Nil if no node is called over TLS.
-        var authorities: TrustedAuthorities?
+        var authorities: TrustedCAs?
     }
 
     private typealias Text = Result<String, TextFileError>
@@ -102,11 +102,11 @@ final class CommandCredentials: Sendable {
         }
     }
 
-    private static func authorities() throws(CommandFailure) -> TrustedAuthorities {
-        let authorities: TrustedAuthorities
+    private static func authorities() throws(CommandFailure) -> TrustedCAs {
+        let authorities: TrustedCAs
         do throws(TLSProblem) {
             let own = Environment["DISCOVERY_CERT"].map { ($0, Environment["DISCOVERY_KEY"] ?? $0) }
-            authorities = try TrustedAuthorities(file: Environment["DISCOVERY_CA"], own: own)
+            authorities = try TrustedCAs(file: Environment["DISCOVERY_CA"], own: own)
         } catch {
             throw .broken("DISCOVERY_CA, DISCOVERY_CERT or DISCOVERY_KEY: \(error)")
         }

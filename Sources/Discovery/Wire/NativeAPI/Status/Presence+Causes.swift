@@ -73,6 +73,6 @@ extension API.Presence {
     }
 }
 
-extension API.Finding {
+extension API.CheckReport {
     package var text: String { "\(reason), seen by \(node)" }
 }

@@ -11,8 +11,8 @@ extension API {
         package var isDrained = false
         package var isOverdue = false
         package var ageMilliseconds: Int64 = 0
-        package var warning: Finding?
-        package var critical: Finding?
+        package var warning: CheckReport?
+        package var critical: CheckReport?
         package var isPermanent = false
         package var isUnlisted = false
         package var isSuperseded = false
@@ -55,7 +55,7 @@ extension API {
         }
     }
 
-    package struct Finding: JSONRecord {
+    package struct CheckReport: JSONRecord {
         package var reason = ""
         package var node = ""
         package var since = WallTime.epoch
@@ -79,11 +79,11 @@ extension API.Presence {
         state = instance.state.name
         isDrained = instance.isDrained
         if let health = instance.conditions.health {
-            var finding = API.Finding()
-            finding.reason = String(text: health.reason.text)
-            finding.node = String(text: health.observer)
-            finding.since = WallTime(health.since.rawValue)
-            if health.state == .critical { critical = finding } else { warning = finding }
+            var report = API.CheckReport()
+            report.reason = String(text: health.reason.text)
+            report.node = String(text: health.observer)
+            report.since = WallTime(health.since.rawValue)
+            if health.state == .critical { critical = report } else { warning = report }
         }
         (isUnlisted, isSuperseded) = (instance.isUnlisted, instance.isSuperseded)
         maintenance = instance.actions.maintenance.map { String(text: $0) }

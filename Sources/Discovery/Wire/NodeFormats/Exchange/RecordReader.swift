@@ -33,7 +33,7 @@ enum RecordReader {
             case .evicted:
                 (kind, last) = (.evicted, try Self.lastRecord(value.reader(), bytes, limits))
             case .drain: (kind, isDrain) = (.rule(try drain(value.reader(), bytes)), true)
-            case .order:
+            case .trafficRule:
                 (kind, isDrain) = (.rule(try TrafficRuleCoding.rule(value.reader(), bytes)), false)
             case .critical: kind = try critical(value.reader(), bytes)
             }

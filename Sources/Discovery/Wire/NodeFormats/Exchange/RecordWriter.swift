@@ -26,7 +26,8 @@ enum RecordWriter {
             }
         case .rule(let drain) where record.key.isDrain:
             out.append(Field.drain) { append(drain, to: &$0) }
-        case .rule(let rule): out.append(Field.order) { TrafficRuleCoding.append(rule, to: &$0) }
+        case .rule(let rule):
+            out.append(Field.trafficRule) { TrafficRuleCoding.append(rule, to: &$0) }
         case .critical(let reason):
             out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason.text) }
         }

@@ -172,7 +172,7 @@ enum Schema {
         case evicted = 7
         case drain = 8
         case critical = 9
-        case order = 10
+        case trafficRule = 10
         case isAgeEstimated = 11
         // Stores of release 1.2 may have a flag with the number 12, which is skipped.
     }
