@@ -1,6 +1,7 @@
 import DiscoveryCore
 
-/// Changes on their way to a Go node: one request per write or renewal, and the answers so far.
+/// Changes on their way to a bilibili node: one request per write or renewal, and the answers so
+/// far.
 struct BilibiliDelivery {
     private enum Item {
         case record(Record)
@@ -29,22 +30,22 @@ struct BilibiliDelivery {
         for index in changes.renewals.indices.map({ UInt32($0) })
         where isTold(.renewal(index), at: now) {
             let renewal = changes.renewals[Int(index)]
-            // A register renews the instance too. A renewal that arrived first would be answered
-            // -404.
+            // A registration renews the instance too. A renewal that arrived first would be
+            // answered -404.
             if told.contains(changes.key(of: renewal)) { continue }
             items.append(.renewal(index))
         }
     }
 
-    /// Whether the Go node is told of the item; see `BilibiliSettings.renewalAgeMax`. An eviction is not
-    /// told, because a Go node finds out by itself.
+    /// Whether the bilibili node is told of the item; see `BilibiliSettings.renewalAgeMax`. An
+    /// eviction is not told, because a bilibili node finds out by itself.
     private func isTold(_ item: Item, at now: Instant) -> Bool {
         let age: TimeSpan
         switch item {
         case .renewal(let index): age = changes.renewals[Int(index)].age
         case .record(let record):
             if record.kind == .cancelled { return true }
-            // A Go node knows no records beside an instance. A drain reaches it as a status.
+            // A bilibili node knows no records beside an instance. A drain reaches it as a status.
             guard let state = record.state else { return false }
             if state.withdrawnFor ?? .max < settings.withdrawalWindow { return true }
             let withdrawn = min(record.leastAge, state.listeningFor ?? .max)
@@ -79,16 +80,16 @@ struct BilibiliDelivery {
         }
     }
 
-    /// `code`: what the Go node answered; nil if it could not take the write.
+    /// `code`: what the bilibili node answered; nil if it could not take the write.
     mutating func answered(_ id: UInt64, code: Int?, _ record: Record?) {
         guard let item = underWay.removeValue(forKey: id) else { return }
         switch (item, code) {
         case (.renewal(let index), .some(-404)): reply.wanted.append(index)
-        // The Go node holds a newer version, and says which.
+        // The bilibili node holds a newer version, and says which.
         case (.renewal, .some(-409)): if let record { reply.newer.append(record) }
         // Any other failure of a renewal does no harm: the next renewal follows.
         case (.renewal, _): break
-        // -404: the instance that was cancelled is not there.
+        // -404: the instance to deregister is not there.
         case (.record, .some(0)), (.record, .some(-404)): break
         case (.record(let record), _): reply.refused.append(record.key)
         }

@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
-/// All that a Go node held at one moment, sorted into the buckets of anti-entropy. So a Go node can
-/// take part in anti-entropy, though its protocol has none.
+/// All that a bilibili node held at one moment, sorted into the buckets of anti-entropy. So a
+/// bilibili node can take part in anti-entropy, though its protocol has none.
 package struct BilibiliHoldings: Equatable, Sendable {
     package let digests: [UInt64]
     private let buckets: [[Record]]
@@ -24,7 +24,7 @@ package struct BilibiliHoldings: Equatable, Sendable {
         (self.buckets, self.digests, self.skipped) = (buckets, digests, skipped)
     }
 
-    /// What the asking node lacks, and what the Go node lacks.
+    /// What the asking node lacks, and what the bilibili node lacks.
     func differences(from entries: Entries, recordsMax: Int) -> Differences {
         var theirs: [InstanceKey: Entries.Entry] = [:]
         for entry in entries.instances { theirs[entry.key] = entry }

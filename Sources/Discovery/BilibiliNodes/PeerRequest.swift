@@ -6,11 +6,11 @@ package struct PeerRequest: Equatable, Sendable {
         /// GET nodes: asks whether the node is reachable. A header of the answer shows which kind
         /// of node it is.
         case nodes
-        /// POST exchange: only to nodes of this project.
+        /// POST `exchange`: only to nodes of this project.
         case exchange(Exchange, ExchangeVersion = .v1)
-        /// GET fetch/all: only to Go nodes.
+        /// GET fetch/all: only to bilibili nodes.
         case fetchAll
-        /// POST register, renew or cancel, as Go nodes send each other.
+        /// POST `register`, `renew` or `cancel`, as bilibili nodes send each other.
         case write(BilibiliWrite)
     }
 
@@ -31,7 +31,7 @@ package struct PeerRequest: Equatable, Sendable {
     }
 }
 
-/// A write in the form in which Go nodes tell each other.
+/// A write in the form in which bilibili nodes tell each other.
 package struct BilibiliWrite: Equatable, Sendable {
     package enum Action: Equatable, Sendable {
         case register(Record.State)
@@ -40,10 +40,10 @@ package struct BilibiliWrite: Equatable, Sendable {
     }
 
     package var key: InstanceKey
-    /// The sender's region. A register carries the region of its instance instead.
+    /// The sender's region. A registration carries the region of its instance instead.
     package var region: [UInt8]
-    /// `dirty_timestamp`. Go nodes send a cancel without one, and ignore it in a cancel that they
-    /// receive.
+    /// `dirty_timestamp`. bilibili nodes send a deregistration without one, and ignore it in a
+    /// deregistration that they receive.
     package var version: RecordVersion
     package var action: Action
     /// `replication`: whether the receiver is in the sender's zone, so that it passes the write on
@@ -80,8 +80,8 @@ package struct PeerAnswer: Equatable, Sendable {
         case exchanged(ExchangeReply)
     }
 
-    /// The process that answered, if the answer names it. Answers of Go nodes and proxies do not,
-    /// nor do refusals.
+    /// The process that answered, if the answer names it. Answers of bilibili nodes and proxies do
+    /// not, nor do refusals.
     package var node: NodeID?
     /// The wall time that the answer tells, nanoseconds.
     package var wall: WallTime?

@@ -1,9 +1,8 @@
 package import DiscoveryCore
 
 /// Carries out the calls that Core makes to other nodes. A node of this project is sent the message
-/// as it is, in the highest version that both speak. A Go node (bilibili/discovery) is sent
-/// requests with the same meaning, and its answers are translated back. So Core sends only one kind
-/// of message.
+/// as it is, in the highest version that both speak. A bilibili node is sent requests with the same
+/// meaning, and its answers are translated back. So Core sends only one kind of message.
 ///
 /// A pure state machine, like Core: calls and answers go in, requests and replies come out.
 package struct Translator {
@@ -23,10 +22,10 @@ package struct Translator {
         var node: NodeID?
         /// The highest version that both nodes speak, by the last response.
         var version = ExchangeVersion.v1
-        /// When everything was last fetched from the Go node, monotonic.
+        /// When everything was last fetched from the bilibili node, monotonic.
         var fetched: Instant?
         var nextFetch = Instant.min
-        /// What the Go node held at that time; kept until the next comparison.
+        /// What the bilibili node held at that time; kept until the next comparison.
         var holdings: BilibiliHoldings?
         /// When `holdings` came, or a comparison last needed them.
         var holdingsUsed = Instant.min
@@ -40,7 +39,7 @@ package struct Translator {
             /// Asks which kind of node answers at the address.
             case identifying
             case exchanging(ExchangeVersion)
-            /// Asks a Go node whether it is reachable. If it is, Core is given this reply.
+            /// Asks a bilibili node whether it is reachable. If it is, Core is given this reply.
             case greeting(ExchangeReply)
             case fetching
             case delivering(BilibiliDelivery)
@@ -132,15 +131,15 @@ package struct Translator {
             finish(call, PeerReply(outcome: .answered(reply)))
         case .checkRequests, .zoneResults:
             send(.nodes, for: call, .greeting(.later), settings.callTimeout)
-        // A Go node remembers nothing.
+        // A bilibili node remembers nothing.
         case .events: finish(call, PeerReply(outcome: .answered(.events([]))))
         case .eventSync, .consumers: finish(call, PeerReply(outcome: .answered(.later)))
         }
     }
 
-    /// Brings the next comparison forward, because the Go node lacks something and is being told of
-    /// it. The comparison is to show that nothing differs any more. This happens at most once per
-    /// `fetchAllInterval`, because some differences may never go away.
+    /// Brings the next comparison forward, because the bilibili node lacks something and is being
+    /// told of it. The comparison is to show that nothing differs any more. This happens at most
+    /// once per `fetchAllInterval`, because some differences may never go away.
     private mutating func verifySoon(_ address: String) {
         guard let fetched = nodes[address]?.fetched,
             let lastEarlyFetchAfter = nodes[address]?.lastEarlyFetchAfter,
@@ -215,7 +214,7 @@ package struct Translator {
     private mutating func fetched(_ answer: PeerAnswer, _ job: Job, at now: Instant) {
         let call = job.call
         guard case .all(let holdings) = answer.outcome else {
-            // The Go node has just started, and does not tell what it holds yet.
+            // The bilibili node has just started, and does not tell what it holds yet.
             nodes[call.address]?.nextFetch = now.addingSaturated(settings.fetchAllPause)
             return finish(call, PeerReply(wall: answer.wall, outcome: .answered(.later)))
         }
@@ -232,8 +231,8 @@ package struct Translator {
         )
     }
 
-    /// What a Go node holds may take an eighth of the memory. A node that has left begins no other
-    /// comparison, which would free it.
+    /// What a bilibili node holds may take an eighth of the memory. A node that has left begins no
+    /// other comparison, which would free it.
     private mutating func dropOldHoldings(at now: Instant) {
         let held = nodes.filter { $0.value.holdings != nil }
             .sorted { ($0.value.holdingsUsed, $0.key) > ($1.value.holdingsUsed, $1.key) }
@@ -248,7 +247,7 @@ package struct Translator {
     private static let holdingsMax = 4
 
     /// Sends the next writes, or answers the call if all have been answered. `wall`: the time of
-    /// the Go node, if it has just told it.
+    /// the bilibili node, if it has just told it.
     private mutating func deliver(
         _ delivery: BilibiliDelivery, for call: PeerCall, wall: WallTime? = nil, at now: Instant
     ) {
@@ -301,7 +300,8 @@ package struct Translator {
             nodes[address]?.nextFetch = now.addingSaturated(settings.fetchAllPause)
             return send(.nodes, for: job.call, .greeting(.later), settings.callTimeout)
         }
-        // The next fetch comes sooner, so that what the Go node missed is found once it is back.
+        // The next fetch comes sooner, so that what the bilibili node missed is found once it is
+        // back.
         if let fetched = nodes[address]?.fetched {
             let soonest = fetched.addingSaturated(settings.fetchAllPause)
             let planned = nodes[address]?.nextFetch ?? soonest

@@ -1,14 +1,15 @@
 /// Declarations with options that release 1.1 does not know.
 ///
 /// A node of 1.1 leaves out a check with an unknown option. It would list a critical instance as
-/// up, lose its secrets, and overrule the owner by the checks that remain. So such options travel
-/// in one of two envelopes, and no client declares them plainly:
+/// up, lose its secrets, and overrule the checking node by the checks that remain. So such options
+/// travel in one of two envelopes, and no client declares them plainly:
 ///
 /// - The *fragment* of the URL, which 1.1 skips, if it can still make the check in its own way:
 ///   `http://localhost:81/up#1.2/redirects=strict interval=5s`.
 /// - A *stand-in*, if 1.1 would get wrong results: `http://0/1.2/OPTIONS/TARGET`. It never calls
 ///   the host `0`, and changes no state before 100 runs an hour apart, so it holds and shows what
-///   the owner reports. Each other check has another stand-in, so a change there drops the secrets.
+///   the checking node reports. Each other check has another stand-in, so a change there drops the
+///   secrets.
 extension Check {
     private static let fragmentStart = "#1.2/"
     private static let standInStart = "http://0/1.2/"

@@ -85,7 +85,7 @@ package struct Check: Equatable, Sendable {
         host == "localhost" || host == "::1" || host.hasPrefix("127.")
     }
 
-    /// Names the check in evidence. The query is left out.
+    /// Names the check in the reason of a failure. The query is left out.
     package var subject: String {
         if kind == .ttl { return "ttl" }
         return String("\(kind.rawValue)://\(authority)\(path.prefix { $0 != "?" })".prefix(100))

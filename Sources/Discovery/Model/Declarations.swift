@@ -33,11 +33,11 @@ package struct Declarations: Equatable, Sendable {
     package private(set) var checks: [Check] = []
     /// `checks`, or the implicit one of a permanent instance that has none.
     package private(set) var checksToRun: [Check] = []
-    /// How long a permanent instance may fail before it is cancelled, or be silent before it is
-    /// hidden.
+    /// How long a permanent instance may fail before it is deregistered, or time out before it is
+    /// unlisted.
     package private(set) var removeAfter: TimeSpan?
     /// What is wrong with the first malformed entry. Such entries are left out: a client is
-    /// refused, but a Go node takes anything.
+    /// refused, but a bilibili node takes anything.
     package private(set) var problem: String?
 
     package init() {}
@@ -74,7 +74,7 @@ package struct Declarations: Equatable, Sendable {
     private mutating func read(
         _ entry: InstanceContent.Entry, _ addresses: [[UInt8]]
     ) throws(Malformed) {
-        // A `set` cannot remove a key, only empty it.
+        // An update cannot remove a key, only empty it.
         if entry.value.isEmpty { return }
         switch String(decoding: entry.key, as: UTF8.self) {
         case Self.leaseKey where entry.value.elementsEqual(Self.permanent.utf8):

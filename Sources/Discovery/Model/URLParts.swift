@@ -1,5 +1,5 @@
 /// The parts of `scheme://user@host:port/path`, of which only the host has to be there. Works on
-/// bytes, because every register comes here.
+/// bytes, because every registration comes here.
 package struct URLParts {
     package let scheme: ArraySlice<UInt8>
     package let hasUser: Bool

@@ -41,7 +41,7 @@ struct AckTracker {
         return complete
     }
 
-    /// The peer will not get these writes, so an operator must not hear that it has them.
+    /// The peer will not get these writes, so an operator must not be told that it has them.
     mutating func noteRejection(_ numbers: [UInt64], by address: String) {
         for number in numbers { waiting[number]?.report?.untold.append(address) }
     }

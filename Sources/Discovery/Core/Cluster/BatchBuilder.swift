@@ -78,8 +78,8 @@ struct BatchBuilder {
                 skipped.append(write)
                 continue
             }
-            // Asks whether the peer has heard an overdue client since. Renewals go behind the
-            // records, so the peer knows the instance by then.
+            // Asks whether the peer has had a later heartbeat from an overdue client. Renewals go
+            // behind the records, so the peer knows the instance by then.
             if record.age >= overdueAfter, let slot = records.registry.find(key),
                 record.age >= records.leases.overdueAfter(of: slot)
             {

@@ -52,7 +52,8 @@ extension Cluster {
         members(lacking: needed).contains { $0.isReachable && !$0.gaps.contains(.exchange) }
     }
 
-    /// Go nodes are told of an evacuation instance by instance, but an earlier release undoes that.
+    /// bilibili nodes are told of an evacuation instance by instance, but an earlier release undoes
+    /// that.
     func addresses(unableToFollow subject: OperatorRule.Subject) -> [String] {
         let lacking = members(lacking: Capabilities(keeping: subject.key))
         let areBilibili = lacking.allSatisfy { $0.gaps.contains(.exchange) }

@@ -33,8 +33,9 @@ extension Cluster {
         peers[peer].beganSync(request, next: next, at: now)
     }
 
-    /// A peer that is no target is compared only while this node is starting, or misses a node: the
-    /// usual ways may be broken then. Where a comparison is costly, a missed peer is probed first.
+    /// A peer that is no target is compared only while this node is starting, or cannot reach a
+    /// node: the usual paths may be broken then. Where a comparison is costly, an unreachable peer
+    /// is probed first.
     private func needsComparison(_ peer: Int, _ records: RecordSource, at now: Instant) -> Bool {
         // A node of an earlier release would take the records of an unconfirmed store.
         if lineage.unconfirmed != nil, !peers[peer].hasToldLineage { return false }
@@ -119,7 +120,7 @@ extension Cluster {
     /// Pings the peers that make checks, unless something else shows that they are reachable. Only
     /// the response to changes says whether a peer can call this node, so others do not do for
     /// long.
-    mutating func pingCheckers(silentFor interval: TimeSpan, in step: inout Step) {
+    mutating func pingCheckers(idleFor interval: TimeSpan, in step: inout Step) {
         let now = step.now
         for peer in peers.indices
         where peers[peer].isReachable && !peers[peer].gaps.contains(.health) {

@@ -11,7 +11,7 @@ extension Cluster {
         var isGivenUp = false
     }
 
-    /// The part of a response that the cluster leaves to its owner.
+    /// The part of a response that the cluster leaves to the `Node`.
     enum Response {
         case changes(ChangesReply, to: Changes)
         case checkResponses([IndirectCheckResponse])
@@ -46,7 +46,8 @@ extension Cluster {
 
     func messageBytes(to peer: PeerIndex) -> Int { peers[peer.index].link.batchBytes(settings) }
 
-    /// Inquiries give way to a backlog. They keep the least window, because they decide on traffic.
+    /// Indirect checks give way to a backlog. They keep the smallest window, because they decide on
+    /// traffic.
     func checkRequestBytes(to peer: PeerIndex, at now: Instant) -> Int {
         let isBusy = isDistant(peer.index) && isLinkBusy(to: peer.index, at: now)
         return min(messageBytes(to: peer), isBusy ? PeerLink.windowMin : .max)

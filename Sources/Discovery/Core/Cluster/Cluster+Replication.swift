@@ -11,7 +11,7 @@ extension Cluster {
         for peer in peers.indices where peers[peer].isSentWrites(of: sender) {
             let waiting = peers[peer].isAwaited ? waiting.map { [$0] } ?? [] : []
             for key in keys {
-                // The peer would drop a verdict that arrives before its instance.
+                // The peer would drop a crash report that arrives before its instance.
                 if key.isHealth, peers[peer].isPending(key.instance) {
                     peers[peer].outbox.append(key.instance, as: priority, since: now)
                 }

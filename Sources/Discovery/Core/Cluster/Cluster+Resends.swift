@@ -1,4 +1,5 @@
-/// Repairs what has no version of its own: reports, verdicts, open ports and heartbeats.
+/// Repairs what has no version of its own: reports of checks and of crashes, open ports and
+/// heartbeats.
 extension Cluster {
     /// Whether comparisons with the peer find the observations that differ. After a failure a
     /// comparison may have to wait, so the peer is sent all of them.

@@ -12,7 +12,7 @@ extension Cluster {
     /// However small the window, a page has so many buckets. Most hold few instances.
     private static let pageBucketsMin = 16
 
-    /// When the last running copy of the registry counts as stalled; nil if none runs.
+    /// When the last running transfer of the registry counts as stalled; nil if none runs.
     func transferDeadline(at now: Instant) -> Instant? {
         peers.compactMap { $0.pacing.transferDeadline(at: now) }.max()
     }

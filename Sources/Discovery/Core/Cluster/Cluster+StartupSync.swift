@@ -1,4 +1,4 @@
-/// The sync at the start: a node copies the registry from one seed before it listens. If no seed
+/// The sync at the start: a node fetches the registry from one seed before it listens. If no seed
 /// can send everything, or the deadline has passed, the node starts to listen anyway.
 enum StartupSync {
     /// No peer is called yet.

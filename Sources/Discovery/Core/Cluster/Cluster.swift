@@ -5,8 +5,8 @@ struct PeerIndex: Equatable {
 
 /// What a node knows of its peers, and all that it sends them.
 ///
-/// The cluster reads records and changes none: what arrives is merged by its owner. Its other files
-/// have one subject each.
+/// The cluster reads records and changes none: the `Node` merges what arrives. The cluster's other
+/// files have one subject each.
 struct Cluster {
     let id: NodeID
     let zone: String
@@ -159,7 +159,8 @@ struct Cluster {
         }
     }
 
-    /// Whether a peer may be unable to read the newer kinds of checks, also one not heard yet.
+    /// Whether a peer may be unable to read the newer kinds of checks, also a peer that has not
+    /// responded yet.
     var needsCheckStandIns: Bool {
         others.contains { !peers[$0].capabilities.contains(.indirectChecks) }
     }

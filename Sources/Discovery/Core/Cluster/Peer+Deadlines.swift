@@ -3,6 +3,7 @@
 extension Peer {
     /// Fewer writes wait for the batch that is under way, because each message costs bytes.
     private static let writesForOverlap = 64
+    /// So many batches of urgent records may be under way beside the other batches.
     private static let expressMax = 3
 
     mutating func nextDue(

@@ -1,7 +1,7 @@
 /// Another node of the cluster as this node sees it, or an address that has never responded.
 ///
 /// The peer derives its state, and the time of its next sync, from the results of calls. Batches,
-/// anti-entropy and inquiries have calls of their own, so a long response delays no write.
+/// anti-entropy and indirect checks have calls of their own, so a long response delays no write.
 struct Peer {
     enum State: Equatable {
         /// No node has responded at the address yet.
@@ -19,7 +19,7 @@ struct Peer {
     enum Objection {
         /// This node is not in the peer's cluster.
         case notAdmitted
-        /// The peer, or a proxy before it, does not understand this node's exchanges.
+        /// The peer, or a proxy before it, does not understand this node's messages.
         case notUnderstood
     }
 
@@ -71,9 +71,9 @@ struct Peer {
     private(set) var state = State.unknown
     /// Set by `Cluster.chooseTargets`; nil if the peer is not sent any write.
     var target: Target?
-    /// The process that responded last; nil for a peer without the exchange.
+    /// The process that responded last; nil for a peer without the replication protocol.
     private(set) var node: NodeID?
-    /// The exchange version of the last response. Means nothing without `node`.
+    /// The protocol version of the last response. Means nothing without `node`.
     var version = ExchangeVersion.v1
     var capabilities: Capabilities = []
     /// Nil after a failed call, because what the peer has said before is outdated when it returns.
@@ -148,7 +148,7 @@ struct Peer {
         return .of(node, version)
     }
 
-    /// Whether the peer is reachable, and responds to inquiries.
+    /// Whether the peer is reachable, and makes indirect checks.
     var checksIndirectly: Bool { isReachable && capabilities.contains(.indirectChecks) }
 
     /// False while it is unknown what the peer is.

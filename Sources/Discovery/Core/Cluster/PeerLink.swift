@@ -20,12 +20,18 @@ struct PeerLink {
     /// So many full batches may be under way to another zone. Each has a connection of its own, so
     /// a lost packet slows down only one.
     static let flightsMax = 8
+    /// The window after a failure. A smaller message counts as a sample of the round trip.
     static let windowMin = 1_024
+    /// A link that has failed is steady again so long after it has delivered work. Relays and
+    /// checking nodes are chosen among the steady peers first, so a flapping link does not move
+    /// these duties back and forth.
     private static let probation = 20 * TimeSpan.second
     /// A flapping link counts as working once it has been up for so long.
     private static let settlingTime = 4 * TimeSpan.second
     /// A link that has delivered nothing for so long after a failure is cut, and not slow.
     private static let stallTime = 15 * TimeSpan.second
+    /// Writes for another zone gather for two round trips, to share the headers of a message. This
+    /// bounds the delay on a slow link.
     private static let gatheringMax = 400 * TimeSpan.millisecond
 
     /// The round trip of small calls, up to a second. It falls at once and rises slowly, so that
@@ -118,7 +124,7 @@ struct PeerLink {
         roundTrip = roundTrip.map { min(sample, $0 + (sample - $0) / 8) } ?? sample
     }
 
-    /// Called when records, heartbeats or inquiries of `size` bytes have crossed the link.
+    /// Called when records, heartbeats or indirect checks of `size` bytes have crossed the link.
     mutating func noteDelivery(of size: Int, by flight: Flight, windowMax: Int, at now: Instant) {
         if isUnproven { steadiness = .onProbation(until: now + Self.probation) }
         if size < Self.windowMin { noteRoundTrip(of: flight, at: now) }

@@ -1,14 +1,15 @@
 /// When anti-entropy with one peer may use the link.
 struct RepairPacing {
-    /// The first round with a peer is a copy, if it brings many records.
+    /// The first round with a peer is a transfer, if it brings many records.
     private enum Transfer: Equatable {
         case possible
         case running(deadline: Instant)
         case over
     }
 
+    /// A first round that brings no more records than this is an ordinary repair.
     private static let transferRecordsMin = 100
-    /// A copy that brings no record for so long has stalled.
+    /// A transfer that brings no record for so long has stalled.
     private static let transferPatience = 30 * TimeSpan.second
     /// After so long a comparison runs beside a backlog, so that repair does not starve.
     private static let waitMax = 30 * TimeSpan.second
@@ -21,7 +22,7 @@ struct RepairPacing {
 
     var hasFinishedRound: Bool { transfer == .over }
 
-    /// When the copy counts as stalled; nil if none runs.
+    /// When the transfer counts as stalled; nil if none runs.
     func transferDeadline(at now: Instant) -> Instant? {
         if case .running(let deadline) = transfer, deadline > now { deadline } else { nil }
     }

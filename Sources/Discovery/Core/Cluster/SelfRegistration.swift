@@ -32,8 +32,8 @@ struct SelfRegistration {
     /// Both are host:port. `secure`: where the node is reached over TLS.
     mutating func announce(_ address: String, secure: String?) {
         origin = Array(address.utf8)
-        // Peers without the exchange join the addresses with commas. Without the slash they would
-        // read `a:1,https:` as the host.
+        // Peers without the replication protocol join the addresses with commas. Without the slash
+        // they would read `a:1,https:` as the host.
         addresses = secure.map { ["http://\(address)/", "https://\($0)"] } ?? ["http://\(address)"]
     }
 

@@ -1,12 +1,13 @@
 /// The metadata entry of a drained instance whose own status is up: `VERSION BEGIN LENGTH`.
 ///
-/// Go nodes know no drains, and hold such an instance with status 2. When they give it back, the
-/// mark says that this status is not the client's, and how long the drain lasts. So a node that has
-/// lost its drains neither takes the instance back early nor keeps it out for good.
+/// bilibili nodes know no drains, and hold such an instance with status 2. When they give it back,
+/// the mark says that this status is not the client's, and how long the drain lasts. So a node that
+/// has lost its drains neither takes the instance back early nor keeps it out for good.
 package struct DrainMark: Equatable {
     package static let key = "discovery.drain"
 
-    /// The version of the instance. A `set` at a Go node makes another one, and keeps the mark.
+    /// The version of the instance. An update at a bilibili node makes another one, and keeps the
+    /// mark.
     let version: RecordVersion
     /// The version of the drain, which is the wall time of its beginning.
     let begin: RecordVersion

@@ -2,14 +2,14 @@
 struct Gaps: OptionSet {
     let rawValue: UInt8
 
-    /// The exchange: the peer is sent one write at a time, and knows no drains, no events and no
-    /// ages. Its responses do not name a process.
+    /// The replication protocol: the peer is sent one write at a time, and knows no drains, no
+    /// events and no ages. Its responses do not name a process.
     static let exchange = Gaps(rawValue: 1)
-    /// Verdicts, checks and declared lifetimes.
+    /// Crash reports, checks and declared lifetimes.
     static let health = Gaps(rawValue: 2)
 
-    /// The gaps of a peer that has responded. `node`: nil for a Go node. Release 1.0 speaks only
-    /// version 1 of the exchange.
+    /// The gaps of a peer that has responded. `node`: nil for a bilibili node. Release 1.0 speaks
+    /// only version 1 of the replication protocol.
     static func of(_ node: NodeID?, _ version: ExchangeVersion) -> Gaps {
         node == nil ? [.exchange, .health] : version == .v1 ? .health : []
     }

@@ -1,12 +1,12 @@
-/// Projects conditions onto status and metadata, for Go nodes and nodes of release 1.0.
+/// Projects conditions onto status and metadata, for bilibili nodes and nodes of release 1.0.
 ///
 /// These take only newer versions, so each change of a projection *reissues* the instance: its
 /// version grows by 1. Every node does that by itself, and all arrive at the same version. A drain
 /// always reissues, and health only while there are legacy peers. Released nodes compare digests,
-/// so both rules must stay. An evacuation reissues once a Go node has been heard of.
+/// so both rules must stay. An evacuation reissues once a bilibili node is known.
 ///
-/// A Go node is never shown an app without an instance that is up: its clients would ask for the
-/// empty list without a pause.
+/// A bilibili node is never shown an app without an instance that is up: its clients would ask for
+/// the empty list without a pause.
 ///
 /// An evacuated instance without heartbeats stays listed at a bilibili node that was unreachable in
 /// the evacuation's first two minutes. Beside a node of release 1.2, a dead instance may flap at a
@@ -17,11 +17,11 @@ struct LegacyPeers {
     private var hasNewGaps = false
     /// When the permanent instances are next renewed at legacy peers, which would evict them.
     private var nextRenewals = Instant.min
-    /// Apps with critical instances and none that is up, while there are Go nodes.
+    /// Apps with critical instances and none that is up, while there are bilibili nodes.
     private var emptyApps: Set<AppIndex> = []
-    /// Whether drained instances get a `DrainMark`: from when a Go node is first heard of.
+    /// Whether drained instances get a `DrainMark`: from when the first bilibili node is known.
     private(set) var marksDrains = false
-    /// By drained instance: whether Go nodes were last sent it as waiting. Never walked.
+    /// By drained instance: whether bilibili nodes were last sent it as waiting. Never walked.
     private var drainsShown: [InstanceKey: Bool] = [:]
     /// Overruled instances that are sent once more; see `noteOverruled`.
     private var repeats = DeadlineQueue<InstanceKey>()
@@ -57,7 +57,7 @@ struct LegacyPeers {
             && conditions.health?.state != .critical
     }
 
-    /// Whether the instance was withdrawn before any Go node was heard of.
+    /// Whether the instance was withdrawn before any bilibili node was known.
     static func lacksMark(_ instance: Instance) -> Bool {
         instance.projection.annotation == nil && needsMark(instance.ownStatus, instance.conditions)
     }
@@ -140,13 +140,14 @@ struct LegacyPeers {
             .filter(\.instance.isCritical).map(\.slot)
     }
 
-    /// Whether a record from a Go node has to be overruled: that node knows of no order.
+    /// Whether a record from a bilibili node has to be overruled: that node knows no operator
+    /// actions.
     static func needsOverruling(_ instance: Instance) -> Bool {
         instance.isWithdrawn && instance.ownStatus == .up
     }
 
-    /// A Go node passes a `set` on to the others by itself, and they take it whatever its version.
-    /// So it may undo this node's answer at one that got the answer first.
+    /// A bilibili node passes an update on to the others by itself, and they take it whatever its
+    /// version. So it may undo this node's answer at one that got the answer first.
     mutating func noteOverruled(_ key: InstanceKey, at now: Instant) {
         if repeats.count < RuleTable.drainsMax / 2 { repeats.add(key, due: now + .second) }
     }

@@ -56,8 +56,8 @@ struct HealthDecoding {
     private let marked: Health.State?
     private let statusAsSent: InstanceStatus
 
-    /// Nil if the record is only the echo of a critical instance that was evicted here: a Go node
-    /// takes a register for a renewal, so what it gives back is no sign of life.
+    /// Nil if the record is only the echo of a critical instance that was evicted here: a bilibili
+    /// node takes a registration for a renewal, so what it gives back is no sign of life.
     init?(_ record: Record, _ state: Record.State, held: Instance?, wasEvicted: Bool) {
         (self.record, self.state, statusAsSent) = (record, state, state.status)
         marked = self.state.removeHealthMark()
@@ -72,7 +72,7 @@ struct HealthDecoding {
     }
 
     /// Whether the sender shows the merged instance wrongly. Release 1.0 keeps the mark if a client
-    /// sets the status there, and a Go node takes the mark from any response.
+    /// sets the status there, and a bilibili node takes the mark from any response.
     func needsReissue(of held: Instance, _ gaps: Gaps) -> Bool {
         let isOut = marked == .critical && statusAsSent == .waiting
         let isRight = isOut ? held.isCritical : marked == nil && !held.projection.isOut
@@ -80,7 +80,7 @@ struct HealthDecoding {
     }
 }
 
-/// A record that a Go node has given back, without its `DrainMark`.
+/// A record that a bilibili node has given back, without its `DrainMark`.
 struct DrainDecoding {
     private(set) var record: Record
     private let mark: DrainMark
@@ -90,14 +90,15 @@ struct DrainDecoding {
     init(_ record: Record, _ state: Record.State, _ mark: DrainMark, held: Instance?) {
         var state = state
         state.content = state.content.withoutDrainMark
-        // A `set` at the Go node makes another version. Its status is the client's only if that is
-        // all that it can have changed.
+        // An update at the bilibili node makes another version. Its status is the client's only if
+        // that is all that it can have changed.
         let isSet =
             !record.version.isOfSameWrite(as: mark.version)
         isDrainsStatus = state.status == .waiting && !(isSet && held?.content == state.content)
         if isDrainsStatus { state.status = .up }
         (self.record, self.mark) = (record, mark)
-        // A Go node takes a peer's register for a renewal, and was sent silent instances too.
+        // A bilibili node takes a peer's registration for a renewal, and was sent overdue instances
+        // too.
         if let held,
             record.version.isOfSameWrite(as: held.version)
         {

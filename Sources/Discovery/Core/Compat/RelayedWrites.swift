@@ -1,7 +1,7 @@
-// Go nodes replicate by sending their clients' writes on, often without a version.
+// bilibili nodes replicate by sending their clients' writes on, often without a version.
 
 extension Registration {
-    /// The record that a relayed register stands for.
+    /// The record that a relayed registration stands for.
     func relayedRecord(held: Instance?, at wall: WallTime) -> Record {
         let state = Record.State(
             content: content, status: status, registered: wall, upSince: held?.upSince ?? wall)
@@ -25,7 +25,8 @@ extension Renewal {
 }
 
 extension Cancellation {
-    /// The record that a relayed cancel stands for. Without a version it cancels what is held.
+    /// The record that a relayed deregistration stands for. Without a version it removes what is
+    /// held.
     func relayedRecord(of key: InstanceKey, held: Instance?) -> Record? {
         let version = version > .zero ? version : held?.version ?? .zero
         return version > .zero ? Record(key: key, version: version, kind: .cancelled) : nil

@@ -25,7 +25,7 @@ struct ConsumerTable {
     private var usage: [UInt64: Int] = [:]
     /// The next entry that `sweep` looks at.
     private var hand = 0
-    /// When a consumer was last left out, by `lossBucket`. Never walked for an order.
+    /// When a consumer was last left out, by `lossBucket`. No result depends on the table's order.
     private var losses: [Int: Instant] = [:]
 
     init(hashSeed: UInt64, at now: Instant) { (hash, began) = (ByteHash(seed: hashSeed), now) }

@@ -10,7 +10,7 @@ struct EventSync {
         var pagesLeft: Int
     }
 
-    /// Leaves room in the ring, so that the first copy does not displace the node's own events.
+    /// Leaves room in the ring, so that the first round does not displace the node's own events.
     private static let firstRoundMax = Event.countMax / 5 * 4
     private static let positionsMax = 512
 
@@ -18,7 +18,7 @@ struct EventSync {
     private(set) var run: UInt64
     private let began: WallTime
     /// Every node has all its events since this time. Before, a node was started without its
-    /// history, or was a member that has left.
+    /// events, or was a member that has left.
     private(set) var completeSince: WallTime
     /// How far this node has the events of its peers. The latest to respond is last.
     private var positions: [EventPosition] = []

@@ -1,7 +1,7 @@
 /// What consumers see of a time-out. The instance is out, or has a warning while its app fails
-/// open. After `remove_after` it is hidden. Any answer brings it back.
+/// open. After `remove_after` it is unlisted. Any answer brings it back.
 extension CheckTable {
-    /// Shows the time-out with the latest reason. `findings`: those of the agreement's round.
+    /// Shows the time-out with the latest reason. `statuses`: those of the agreement's round.
     mutating func show(
         _ listing: Timeout.Listing, began: Instant, isOfMass: Bool,
         by agreement: Suspicion.Agreement, _ statuses: [CheckStatus], of index: Int,
@@ -85,9 +85,9 @@ extension CheckTable {
         }
     }
 
-    /// The hidden instance whose address a client has given to the new one at `slot`. The word of
-    /// the same machine counts, and that of the same app if the new instance would answer the
-    /// probes of the hidden one.
+    /// The unlisted instance whose address a client has given to the new instance at `slot`. A
+    /// registration from the same machine counts. So does a registration of the same app, if the
+    /// new instance would answer the probes of the unlisted instance.
     func predecessor(
         of slot: Slot, from source: Source, _ registry: Registry, isolatesApps: Bool
     ) -> Int? {

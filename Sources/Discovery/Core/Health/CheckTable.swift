@@ -4,7 +4,7 @@
 /// The table changes no instance. It queues `Action`s, which the node carries out.
 struct CheckTable {
     enum Action {
-        /// Consumers are to see this. `Health`: nil if the checks pass. `news`: for the history.
+        /// Consumers are to see this. `Health`: nil if the checks pass. `news`: for the event.
         case show(Slot, Health?, isPastRemoveAfter: Bool, news: Health?)
         /// The record of the instance has changed, although its version has not.
         case persist(Slot)
@@ -150,8 +150,9 @@ struct CheckTable {
         step.log(.checksChanged(entry.key, health))
     }
 
-    /// A report has the same version at all nodes, so each node records it. Each node concludes a
-    /// time-out by itself, so only the checking node records that, unless it has only adopted it.
+    /// A report has the same version at all nodes, so each node records it. Each node confirms a
+    /// time-out by itself, so only the checking node records a time-out, unless it has only adopted
+    /// it.
     private func news(from old: CheckedInstance, to new: CheckedInstance, in step: borrowing Step)
         -> Health?
     {

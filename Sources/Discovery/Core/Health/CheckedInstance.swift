@@ -13,7 +13,7 @@ struct CheckedInstance {
     let slot: Slot
     let key: InstanceKey
     let checks: [Check]
-    /// Equal at two nodes whose findings are about the same checks.
+    /// Equal at two nodes whose check statuses are about the same checks.
     let signature: UInt64
     /// When the entry was made. Other checks get another entry.
     let created: Instant
@@ -114,7 +114,7 @@ struct CheckedInstance {
     var outSince: Instant? { isOut ? timeout?.firstOut : nil }
     var isPastRemoveAfter: Bool { timeout?.unlistedAt != nil }
 
-    /// When the instance is to be hidden; nil if it is not, or is already.
+    /// When the instance is to be unlisted; nil if it is not, or is already.
     var unlistingDue: Instant? {
         guard let outSince, let removeAfter, !isPastRemoveAfter else { return nil }
         return outSince + removeAfter
@@ -142,7 +142,7 @@ struct CheckedInstance {
     /// Whether the instance is listed, and a confirmed time-out would have to be decided on.
     var awaitsTimeout: Bool { canTimeOut && timeout?.listing ?? .rechecking == .rechecking }
 
-    /// Whether a finding of this node is a reason to ask other nodes.
+    /// Whether a check status at this node is a reason to ask other nodes.
     func raisesSuspicion(_ status: CheckStatus) -> Bool {
         if port != nil { return status == .timedOut || status == .failing }
         return status == .timedOut && (!isImplicit || latest != nil)
@@ -214,8 +214,8 @@ struct CheckedInstance {
 struct OverduePort {
     /// No time-out counts while the lease is running.
     var hasLeaseEnded: Bool
-    /// The last finding that was neither pending nor a time-out. Until the first probe, the
-    /// instance is like one that cannot be probed.
+    /// The last status that was neither pending nor a time-out. Until the first probe, the instance
+    /// is like one that cannot be probed.
     private(set) var status = CheckStatus.unable
     private(set) var refusal: CheckedInstance.Report?
 
@@ -267,7 +267,7 @@ struct Timeout {
 }
 
 extension CheckedInstance {
-    /// A testimony with this node's time-out, and no findings yet.
+    /// A response to an indirect check, with this node's time-out and no statuses yet.
     func blankResponse(at now: Instant) -> IndirectCheckResponse {
         var response = IndirectCheckResponse()
         response.outFor = outSince.map { now - $0 }

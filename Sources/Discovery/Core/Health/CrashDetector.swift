@@ -1,8 +1,8 @@
 /// Finds crashed providers, with no help from their clients.
 ///
-/// The node that hears a client connects to the instance once, and remembers which ports were open.
-/// After a hang-up or a late renewal it connects again. Only a port that was open and now refuses
-/// twice in a row is evidence, which `CrashReports` then holds.
+/// The node that gets a client's heartbeats connects to the instance once, and remembers which
+/// ports were open. After a hang-up or a late renewal it connects again. Only a port that was open
+/// and now refuses twice in a row shows a crash, which `CrashReports` then holds.
 struct CrashDetector {
     /// When an instance is probed first, and once more if it did not listen yet.
     private static let firstProbeDelay = 250 * TimeSpan.millisecond
@@ -36,7 +36,8 @@ struct CrashDetector {
 
     mutating func allow(_ rule: @escaping ProbeRule) { self.rule = rule }
 
-    /// If the verdict is wrong, the ports have to prove themselves again before the next one.
+    /// If the crash report is wrong, the ports have to prove themselves again before the next
+    /// report.
     mutating func hold(_ crash: CrashReports.Report, on key: InstanceKey, at slot: Slot) {
         reports.insert(crash, on: key, at: slot)
         forgetPorts(of: slot)
@@ -55,7 +56,7 @@ struct CrashDetector {
 
     // MARK: Signs of life and death
 
-    /// Whether a register or renewal on this connection has to be passed to `watch`.
+    /// Whether a registration or renewal on this connection has to be passed to `watch`.
     @inline(__always)
     func needsWatch(_ slot: Slot, on channel: Channel) -> Bool {
         !ports.isSettled(slot, on: channel) && rule != nil
@@ -65,7 +66,7 @@ struct CrashDetector {
         _ instance: Instance, at slot: Slot, on channel: Channel, _ leases: borrowing Leases,
         now: Instant
     ) {
-        // Only a renewal ends a verdict, and a permanent instance need not send one.
+        // Only a renewal ends a crash report, and a permanent instance need not send one.
         guard let rule, !leases.isPermanent(slot) else { return }
         switch ports[slot].phase {
         case .unseen, .uncallable:

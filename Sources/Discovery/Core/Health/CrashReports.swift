@@ -1,8 +1,8 @@
 /// The crashes that this node or a peer has found.
 ///
-/// A verdict is a record beside one version of its instance, and holds until the client is heard
-/// again. Renewals reach all nodes anyway, so no record says that an instance has recovered. A
-/// verdict is not stored: anti-entropy sends it again.
+/// A crash report is a record beside one version of its instance, and holds until the client's next
+/// heartbeat. Renewals reach all nodes anyway, so no record says that an instance has recovered. A
+/// crash report is not stored: anti-entropy sends it again.
 struct CrashReports {
     struct Report {
         let failure: Health
@@ -28,7 +28,7 @@ struct CrashReports {
         digests.insert(slot, digest: key.health.digest)
     }
 
-    /// Returns whether there was a verdict.
+    /// Returns whether there was a crash report.
     mutating func remove(_ slot: Slot) -> Bool {
         digests.remove(slot)
         return !reports.isEmpty && reports.removeValue(forKey: slot) != nil

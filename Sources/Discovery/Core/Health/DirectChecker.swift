@@ -26,7 +26,7 @@ struct DirectChecker {
     struct Result {
         let index: Int
         let status: CheckStatus
-        /// Whether the finding has changed, or a node was waiting for this run.
+        /// Whether the check's status has changed, or a node was waiting for this run.
         let isNews: Bool
         /// Whether a probe has had neither an answer nor a refusal.
         let isUnanswered: Bool
@@ -45,7 +45,7 @@ struct DirectChecker {
         var borrowsFile = false
     }
 
-    /// How much later than the client's own node this one may hear of a renewal.
+    /// How much later than the client's own node this node may learn of a renewal.
     private static let renewalSlack = 500 * TimeSpan.millisecond
     /// So long after a registration, one failure is enough: the instance has never passed.
     private static let probation = 10 * TimeSpan.second
@@ -147,7 +147,7 @@ struct DirectChecker {
         }
     }
 
-    /// Called when the client of the instance was heard, here or at a peer.
+    /// Called for a heartbeat of the instance, here or at a peer.
     mutating func noteHeartbeat(of index: Int, _ entry: CheckedInstance, at now: Instant) {
         for (check, old) in self[index].enumerated()
         where entry.checks[check].kind == .ttl && old.outcome != .passed {
@@ -339,7 +339,7 @@ struct DirectChecker {
         let last = heartbeats[entry.slot, check: check]
         let allowed = declared.interval + (last.isHere ? .zero : Self.renewalSlack)
         let isInTime = now < last.time + allowed
-        // After a start or a pause of this node, the client has a whole TTL to be heard.
+        // After a start or a pause of this node, the client has a whole TTL to send a heartbeat.
         if !isInTime, now < heartbeats.stability.listeningSince + allowed {
             schedule(index, check, at: now + Self.renewalSlack, now: now)
             return nil

@@ -2,12 +2,12 @@
 /// threshold, it does so while too little of its weight is healthy.
 ///
 /// Machines that lose the network together time out one by one. So a healthy instance speaks
-/// against an unreachable one only if it has been heard from since that one's time-out began.
+/// against an unreachable instance only if it has shown a sign of life since that time-out began.
 struct FailOpen {
     /// An instance that would take traffic if it were healthy.
     struct Member {
         let weight: Int64
-        /// When the instance was last heard from; nil unless it is healthy.
+        /// When the instance last showed a sign of life; nil unless it is healthy.
         let heard: Instant?
     }
 
@@ -24,7 +24,7 @@ struct FailOpen {
     /// Whether too little is healthy even if all that have not timed out yet will answer.
     let isCertain: Bool
     private let hasHealthy: Bool
-    /// The latest time since which enough weight has been heard from.
+    /// The latest time since which enough weight has shown a sign of life.
     private let quorum: Instant?
 
     /// `percent`: how much of the weight must be healthy.

@@ -26,7 +26,7 @@ extension HealthMonitor {
         take(result, heartbeats, in: &step)
     }
 
-    /// Called when the client of an instance was heard, here or at a peer, if `hasSuspicions`.
+    /// Called for a heartbeat of an instance, here or at a peer, if `hasSuspicions`.
     mutating func noteHeartbeat(of slot: Slot, at now: Instant) {
         // A heartbeat bears on no other kind of check.
         guard hasTTL(slot), let index = table.index(of: slot) else { return }
@@ -102,7 +102,7 @@ extension HealthMonitor {
 
     mutating func hasRequests(for peer: String) -> Bool { indirect.hasRequests(for: peer) }
 
-    /// One step weighs all testimonies of a response, so a message has a step's budget. A smaller
+    /// One step weighs all responses in a message, so a message has a step's budget. A smaller
     /// budget would put off recoveries, because a peer gets only one message per round trip.
     mutating func nextRequests(
         to peer: String, bytesMax: Int, _ heartbeats: Heartbeats, at now: Instant
@@ -128,7 +128,7 @@ extension HealthMonitor {
         }
     }
 
-    /// Draws the conclusions from what the nodes have said so far. The entry may be gone then.
+    /// Acts on the responses that the nodes have given so far. The entry may be gone then.
     private mutating func weigh(_ index: Int, _ heartbeats: Heartbeats, in step: inout Step) {
         guard indirect[index] != nil else { return }
         let (entry, view, now) = (table[index], view(heartbeats, at: step.now), step.now)
@@ -163,7 +163,7 @@ extension HealthMonitor {
 
     // MARK: Being asked
 
-    /// `slot`: that of the inquiry's instance, if it is here.
+    /// `slot`: the slot of the instance that the request names, if it is here.
     mutating func checkIndirectly(
         _ request: IndirectCheckRequest, about slot: Slot?, _ heartbeats: Heartbeats,
         at now: Instant
@@ -204,8 +204,8 @@ extension HealthMonitor {
 
     // MARK: Time-outs that last
 
-    /// Ends the time-out of an instance that answers. One that lasts beyond the ceiling removes a
-    /// hidden instance, so the entry may be gone afterwards.
+    /// Ends the time-out of an instance that answers. A time-out that lasts beyond the ceiling
+    /// removes an unlisted instance, so the entry may be gone afterwards.
     private mutating func reviewTimeout(
         of index: Int, _ statuses: [CheckStatus], _ heartbeats: Heartbeats, in step: inout Step
     ) {
@@ -239,8 +239,8 @@ extension HealthMonitor {
         if entry.key.isOfMachine, !entry.isImplicit,
             check.kind == .ttl || entry.isOut || agreement.outSince != nil
         {
-            // A partition may put off the conclusion, or hide a short end of the time-out. The last
-            // heartbeat is the same at all nodes.
+            // A partition may put off the confirmation, or hide a short end of the time-out. The
+            // last heartbeat is the same at all nodes.
             let unheard = heartbeats.age(of: entry.slot, check: timeout.check, at: now)
             let since = max(entry.outSince ?? timeout.began, agreement.lastOutSince ?? .min)
             let length = check.kind == .ttl ? unheard - check.ttl : now - since

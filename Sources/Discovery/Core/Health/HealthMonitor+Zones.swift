@@ -1,5 +1,5 @@
-/// Only the nodes of an instance's zone discuss its time-out. Each node of another zone reads their
-/// conclusions from one of them, so an instance that stays down costs the link nothing.
+/// Only the nodes of an instance's zone discuss its time-out. Each node of another zone reads the
+/// zone's results from one of those nodes, so an instance that stays down costs the link nothing.
 extension HealthMonitor {
     /// A node that has read this node's log to its end, and gets one notice when the log grows.
     struct Reader {
@@ -125,7 +125,7 @@ extension HealthMonitor {
         return roster.panel(of: entry).isLocal ? follower : nil
     }
 
-    /// Whether the log of the instance's zone says all that a round of inquiries would.
+    /// Whether the log of the instance's zone says all that a round of indirect checks would.
     func isAnsweredByLog(_ index: Int, at now: Instant) -> Bool {
         let (entry, agreement) = (table[index], indirect[index]?.agreement)
         guard let follower = follower(of: entry), follower.isTrusted(at: now),
@@ -140,8 +140,8 @@ extension HealthMonitor {
         return follower.isDown(entry) ? agreement.isConfirmed : entry.port?.hasLeaseEnded == false
     }
 
-    /// When to ask about a port whose own zone gets `time` to come to a conclusion first. Whole
-    /// seconds put the inquiries about many ports into one message.
+    /// When to ask about a port whose own zone gets `time` to reach a result first. Whole seconds
+    /// put the requests about many ports into one message.
     func firstRound(of index: Int, after time: TimeSpan, at now: Instant) -> Instant {
         guard let follower = follower(of: table[index]), follower.isTrusted(at: now),
             !follower.isDown(table[index])

@@ -243,8 +243,8 @@ struct HealthMonitor {
         table.request(.remove(slot, because: reason))
     }
 
-    /// Removes the hidden instance whose address a client has given to a new one. The node must
-    /// have reached most nodes of the zone for a while, and no app may fail open there.
+    /// Removes the unlisted instance whose address a client has given to a new instance. The node
+    /// must have reached most nodes of the zone for a while, and no app may fail open there.
     mutating func removePredecessor(
         of slot: Slot, from source: Source, _ registry: Registry, isolatesApps: Bool,
         in step: inout Step
@@ -303,7 +303,7 @@ struct HealthMonitor {
     /// it is overdue.
     private mutating func assign(_ index: Int, due: Instant, at now: Instant) {
         let entry = table[index]
-        // The conclusion of another zone may have come before the instance.
+        // The result of another zone may have come before the instance.
         if follower(of: entry)?.isDown(entry) == true { indirect.suspect(index, at: now) }
         let isOwnCheck = roster.checkingNode(of: entry)?.id == roster.ownID
         let isWatched = isOwnCheck || (entry.port != nil && roster.panel(of: entry).hasThisNode)

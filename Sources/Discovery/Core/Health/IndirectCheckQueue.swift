@@ -1,11 +1,12 @@
-/// The inquiries that wait for one peer, by the index in `CheckTable`, and those under way.
+/// The requests for indirect checks that wait for one peer, by the index in `CheckTable`, and the
+/// requests under way.
 struct IndirectCheckQueue {
     struct Flight {
         struct Item {
             let index: Int
             /// `CheckedInstance.created`.
             let created: Instant
-            /// From when on runs count as recent; nil if no testimony is wanted.
+            /// From when on runs count as recent; nil if no response is wanted.
             let since: Instant?
         }
 

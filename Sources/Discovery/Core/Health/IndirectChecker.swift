@@ -2,8 +2,8 @@
 ///
 /// A time-out says something of one path through the network, so no node passes it on as a fact. A
 /// node at which a check times out tells the others of the zone that it suspects the instance. Each
-/// of them makes the checks, and asks those that it reaches for their findings. So what a node
-/// concludes holds on its own side of a partition alone.
+/// of them makes the checks, and asks those that it reaches for their check statuses. So a node's
+/// result holds on its own side of a partition alone.
 ///
 /// Indices are those of the `CheckTable`.
 struct IndirectChecker {
@@ -16,7 +16,7 @@ struct IndirectChecker {
 
     /// What the nodes have said of an instance so far.
     struct Round {
-        /// The greatest finding of each check.
+        /// The greatest status of each check.
         let statuses: [CheckStatus]
         /// Nil unless a check times out at all nodes.
         let agreement: Suspicion.Agreement?
@@ -49,18 +49,18 @@ struct IndirectChecker {
     private static let roundMax = 10 * TimeSpan.second
     /// How long a node goes on checking after it was asked: a little over the longest round.
     private static let dutyTime = roundMax + 2 * TimeSpan.second
-    /// A testimony that is older confirms no time-out.
+    /// An older response confirms no time-out.
     private static let responseAgeMax = 5 * TimeSpan.second
     /// How long nodes that come and go can put off the decision on a time-out.
     private static let postponementMax = 30 * TimeSpan.second
 
     /// No result depends on the order of these three tables.
     private var suspicions: [Int: Suspicion] = [:]
-    /// Until when other nodes want this node's findings.
+    /// Until when other nodes want this node's check statuses.
     private var askedUntil: [Int: Instant] = [:]
     /// When this node last wanted a sign of life.
     private var answerWanted: [Int: Instant] = [:]
-    /// One queue for each peer for which inquiries wait or are under way.
+    /// One queue for each peer for which requests wait or are under way.
     private var queues: [IndirectCheckQueue] = []
     /// The next round of each suspicion, or the end of each duty.
     private var wheel: TimerWheel
@@ -147,7 +147,7 @@ struct IndirectChecker {
     }
 
     /// When a time-out of the check can be confirmed at the earliest. After a change of the
-    /// network, the other nodes and the client need time to be heard again.
+    /// network, responses and heartbeats need time to arrive again.
     private func graceEnd(_ index: Int, _ entry: CheckedInstance, _ check: Int, _ view: View)
         -> Instant
     {
@@ -156,7 +156,7 @@ struct IndirectChecker {
             + max(heartbeat, view.roster.isAlone ? .zero : Self.reconnectionTime)
     }
 
-    /// Puts together what the nodes have said. `own`: this node's findings since `runsSince`.
+    /// Puts together what the nodes have said. `own`: this node's check statuses since `runsSince`.
     mutating func weigh(
         _ index: Int, _ entry: CheckedInstance, own: IndirectCheckResponse, _ view: View
     )
@@ -311,7 +311,7 @@ struct IndirectChecker {
     /// Called when the peer is unreachable, or gone.
     mutating func dropRequests(to peer: String) { queues.removeAll { $0.peer == peer } }
 
-    /// Returns the indices that have a new statement.
+    /// Returns the indices that have a new response.
     mutating func take(_ responses: [IndirectCheckResponse], from peer: String, _ table: CheckTable)
         -> [Int]
     {
@@ -333,8 +333,8 @@ struct IndirectChecker {
         return indices
     }
 
-    /// Takes the testimony that one node has given for the whole panel. It rests on runs of the
-    /// last interval before a recent round.
+    /// Takes the response that one node has given for the whole panel. It rests on runs of the last
+    /// interval before a recent round.
     mutating func take(
         joint response: IndirectCheckResponse, of panel: Roster.Panel, on index: Int,
         _ entry: CheckedInstance,

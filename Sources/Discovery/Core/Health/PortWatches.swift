@@ -1,8 +1,8 @@
-/// What this node knows of the ports of the instances whose clients it hears, by slot. A watch has
-/// at most one of a timer, a place in the queue and a probe under way.
+/// What this node knows of the ports of the instances whose heartbeats it gets, by slot. A watch
+/// has at most one of a timer, a place in the queue and a probe under way.
 struct PortWatches {
     enum Phase: UInt8 {
-        /// The client has not been heard here.
+        /// No heartbeat of the client has arrived here.
         case unseen
         /// No address may be called.
         case uncallable

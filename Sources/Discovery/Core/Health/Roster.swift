@@ -38,7 +38,7 @@ struct Roster {
         /// behind a partition, which must not make a majority of the rest. A node that joins takes
         /// the place of one of them, and a restart clears the count.
         var forgotten = 0
-        /// Whether all nodes are reachable, and none is a witness.
+        /// Whether all nodes are reachable, and none makes indirect checks.
         var lacksIndirectChecks = false
     }
 
@@ -62,7 +62,7 @@ struct Roster {
     /// table's order.
     private var zones: [UInt64: Group] = [:]
     private var all: Group
-    /// Whether owners are to be chosen again.
+    /// Whether checking nodes are to be chosen again.
     var hasNewMembers = false
     private(set) var isAlone = true
 
@@ -160,7 +160,7 @@ struct Roster {
         member.checksIndirectly && member.id != ownID && !member.unreachableZones.contains(zone)
     }
 
-    /// The nodes outside the panel that must be told of its findings, because they read no log.
+    /// The nodes outside the panel that must be told of its results, because they read no log.
     func bystanders(of entry: CheckedInstance, _ panel: Panel) -> [Member] {
         if panel.isRelayed { return [] }
         guard panel.isLocal else { return members.filter { !panel.members.contains($0) } }

@@ -39,11 +39,12 @@ struct Suspicion {
         var isConfirmed: Bool
     }
 
-    /// When the suspicion began, or the findings last changed. The rounds slow down from then on.
+    /// When the suspicion began, or the check statuses last changed. The rounds slow down from then
+    /// on.
     private(set) var lastChange: Instant
     /// Runs from before this time decide nothing.
     private(set) var notBefore = Instant.min
-    /// The greatest finding of each check; none until the first round.
+    /// The greatest status of each check; none until the first round.
     private(set) var statuses: [CheckStatus] = []
     private(set) var agreement: Agreement?
     private var allHeard: [Heard] = []

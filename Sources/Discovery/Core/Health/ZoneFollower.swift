@@ -64,7 +64,7 @@ struct ZoneFollower {
     }
 
     /// `panel`: as in the page, by this node's roster. `countMax`: how many instances to remember.
-    /// Returns whether the page has completed a new log, which is silent about recoveries.
+    /// Returns whether the page has completed a new log, which names no recoveries.
     mutating func take(_ page: ZoneResultPage, panel: UInt64, countMax: Int, at now: Instant)
         -> Bool
     {
@@ -76,7 +76,7 @@ struct ZoneFollower {
         // Recoveries are at the end of the log, so a reader that stays behind has to ask.
         if page.panel == panel, !page.hasMore { trustedUntil = now + Self.patience }
         if !page.zoneResults.isEmpty { notBefore = asked + Self.pause }
-        // Inquiries to the source get their turn in between.
+        // Indirect checks at the source get their turn in between.
         if page.hasMore { nextDue = now + 10 * TimeSpan.millisecond }
         return !page.hasMore && exchange(&isCatchingUp, with: false)
     }

@@ -1,4 +1,4 @@
-/// When the client of each instance was last heard, here or at a peer. Leases, TTL checks and crash
+/// The last heartbeat of each instance, received here or at a peer. Leases, TTL checks and crash
 /// detection all read this, and each has its own idea of how long is too long.
 struct Heartbeats {
     struct Heartbeat {

@@ -7,8 +7,8 @@ extension Leases {
     /// See `Node.placeLease`.
     func zone(of slot: Slot) -> [UInt8] { zoneNumbers[Int(self[slot].zone)] }
 
-    /// The time up to which this node knows the heartbeats of the instance. A client that was last
-    /// heard here may have gone back to a node of its zone.
+    /// The time up to which this node knows the heartbeats of the instance. A client whose last
+    /// heartbeat came here may have gone back to a node of its zone.
     func horizon(of slot: Slot, at now: Instant) -> Instant {
         if stability.horizons.isEmpty { return now }
         let zone = zone(of: slot)

@@ -3,7 +3,8 @@ extension Leases {
         case none, fresh, overdue, lapsed, expired
     }
 
-    /// What a new instance may still take over from a silent one; see `SuccessorDetector`.
+    /// What a new instance may still take over from an instance without heartbeats; see
+    /// `SuccessorDetector`.
     enum Claim: UInt8 {
         case nothing, address, addressOrPlace
     }

@@ -1,8 +1,9 @@
 /// Notices that the whole process was paused, by SIGSTOP, a debugger or a machine that slept.
 ///
-/// Such a node has heard no client, so it cannot tell which are dead. After a long pause it evicts
-/// nothing for one lease. What it reads in the first second may have waited as long as the pause
-/// lasted, and counts as that old. The server drops the requests whose clients have hung up.
+/// Such a node has received no heartbeats, so it cannot tell which clients are dead. After a long
+/// pause it evicts nothing for one lease. What it reads in the first second may have waited as long
+/// as the pause lasted, and counts as that old. The server drops the requests whose clients have
+/// hung up.
 struct PauseDetector {
     private struct Pause {
         let end: Instant

@@ -1,8 +1,8 @@
 /// Since when this node's view of the clients has been undisturbed.
 ///
 /// A missing heartbeat says nothing about a client while the node could not have received it. So
-/// after a start, a pause or the end of a partition, clients first get time to be heard. And a
-/// zone behind a slow link is judged only as far as this node has caught up with it.
+/// after a start, a pause or the end of a partition, clients first get time to send a heartbeat.
+/// And a zone behind a slow link is judged only as far as this node has caught up with it.
 struct Stability {
     /// A time in which this node got no heartbeats, and the end of the grace period after it.
     struct Gap {
@@ -31,7 +31,7 @@ struct Stability {
         (self.lease, listeningSince, evictsFrom) = (lease, now, now.addingSaturated(lease))
     }
 
-    /// How long a client takes to be heard at every node once the network works again.
+    /// How long a client's heartbeat takes to reach every node once the network works again.
     private var grace: TimeSpan { lease / 3 + 5 * TimeSpan.second }
 
     /// Whether a self-preservation has just ended, so that the last clients have yet to renew.

@@ -89,8 +89,9 @@ struct SuccessorDetector {
         }
     }
 
-    /// The likely predecessor fell silent around the newcomer's start. One that was overdue by then
-    /// may be behind a partition, so it waits until no other has ended for two leases.
+    /// The likely predecessor sent its last heartbeat around the newcomer's start. An instance that
+    /// was overdue by then may be behind a partition, so it waits until no other has ended for two
+    /// leases.
     private mutating func takePlace(
         for slot: Slot, age: TimeSpan, hasUnreachablePeer: Bool, _ registry: borrowing Registry,
         _ leases: inout Leases, in step: inout Step

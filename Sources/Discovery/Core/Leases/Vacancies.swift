@@ -7,11 +7,12 @@ struct Vacancies {
         let renewed: Instant
     }
 
-    /// By a hash of the place, the longest silent first. No result depends on the table's order.
+    /// By a hash of the place, the oldest heartbeat first. No result depends on the table's order.
     private var entries: [UInt64: [Entry]] = [:]
     private var entryCount = 0
-    /// By the hash of app and zone: when instances left in other ways. A newcomer
-    /// makes up for these first, so a deploy during a partition replaces no silent instance.
+    /// By the hash of app and zone: when instances left in other ways. A newcomer makes up for
+    /// these first, so a deploy during a partition replaces no instance that has only lost its
+    /// heartbeats.
     private var departures: [UInt64: Queue<WallTime>] = [:]
     private var departureCount = 0
     /// When the next sweep is due; nil if nothing is kept.
@@ -41,13 +42,13 @@ struct Vacancies {
         nextSweep = nextSweep ?? now.monotonic.addingSaturated(Self.sweepInterval)
     }
 
-    /// The slot of the instance that has been silent at this place for the longest time, among
-    /// those that renewed after `time`.
+    /// The slot of the instance with the oldest heartbeat at this place, among the instances that
+    /// renewed after `time`.
     mutating func first(at place: UInt64, after time: Instant = .min, in leases: Leases) -> Slot? {
         entry(from: position(after: time, at: place), at: place, leases)?.slot
     }
 
-    /// Whether several instances are silent at this place.
+    /// Whether several instances at this place have stopped their heartbeats.
     mutating func isShared(_ place: UInt64, in leases: Leases) -> Bool {
         entry(from: 0, at: place, leases) != nil && entry(from: 1, at: place, leases) != nil
     }

@@ -1,4 +1,4 @@
-/// What a node can do beyond what its exchange version implies. Nodes announce it with each
+/// What a node can do beyond what its protocol version implies. Nodes announce it with each
 /// response.
 package struct Capabilities: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8

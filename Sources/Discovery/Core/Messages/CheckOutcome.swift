@@ -1,5 +1,5 @@
-/// The kinds of results. A pass, a warning and a failure are evidence. Silence says something of
-/// the path to the instance, and a skipped run nothing at all.
+/// The kinds of results. A pass, a warning and a failure come from the instance. A time-out says
+/// something of the path to the instance, and a skipped run nothing at all.
 package enum CheckOutcome: String, CaseIterable, Sendable {
     case passed, warned, failed
     /// The raw value is a released label of a metric.

@@ -21,7 +21,8 @@ package struct CheckRun: Sendable {
     package var id: UInt64
     package var app: AppKey
     package var check: Check
-    /// The 16 bytes of the IPv6 address that the register came from; empty if that is not known.
+    /// The 16 bytes of the IPv6 address that the registration came from; empty if that is not
+    /// known.
     package var source: [UInt8]
     package var headers: [CheckHeader] = []
     /// Whether the run is beyond `checkSocketsMax`, and takes one of the spare files.

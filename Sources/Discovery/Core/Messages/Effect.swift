@@ -30,8 +30,8 @@ package enum Note: Sendable {
     case invalidWeight(InstanceKey, [UInt8])
     /// This part of the instance's name, or its version, begins or ends with white space.
     case padded(InstanceKey, field: String)
-    /// A peer has sent a cancel with a newer version, but the client registered here after
-    /// that cancel. The instance stays, and gets a new version.
+    /// A peer has sent a deregistration with a newer version, but the client registered here after
+    /// that deregistration. The instance stays, and gets a new version.
     case survivedCancel(Instance)
     /// The instance was evicted `age` after its last renewal.
     case evicted(InstanceKey, age: TimeSpan, uncounted: UncountedReason?)
@@ -40,15 +40,15 @@ package enum Note: Sendable {
     /// Another node had evicted the instance, so this one did too, `age` after the
     /// last renewal it knows of.
     case evictedElsewhere(InstanceKey, age: TimeSpan)
-    /// The instance has crashed, on the evidence of this node or another.
+    /// The instance has crashed, as this node or another has seen.
     case critical(InstanceKey, Health)
-    /// The client of a crashed instance was heard again.
+    /// The client of a crashed instance has sent a heartbeat again.
     case recovered(InstanceKey)
     /// The checks of the instance have another state, by this node or another.
     case checksChanged(InstanceKey, Health)
-    /// The instance has been silent for its `remove_after`, and is left out of all lists.
+    /// The instance has timed out for its `remove_after`, and is left out of all lists.
     case unlisted(InstanceKey)
-    /// Another node had missed the last register of the instance, which is in force again.
+    /// Another node had missed the last registration of the instance, which is in force again.
     case reinstated(Instance)
     /// The checks of `timedOut` of the machines of a zone time out; see `MassTimeouts`.
     case massTimeout(isOn: Bool, timedOut: Int, of: Int)
@@ -79,7 +79,7 @@ package enum Note: Sendable {
     case notAdmitted(String, zone: String, reason: String)
     /// Another node refuses even the messages that have no content.
     case notUnderstood(String, zone: String, reason: String)
-    /// Another node is sent a lower exchange version than before. Reported at most once a minute.
+    /// Another node is sent a lower protocol version than before. Reported at most once a minute.
     case earlierVersion(String, ExchangeVersion)
     /// Another node has left the cluster: its instance in `infra.discovery` is gone, and the
     /// configuration does not name it.

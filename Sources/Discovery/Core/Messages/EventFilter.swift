@@ -22,7 +22,7 @@ package struct EventFilter: Sendable {
     package var app: AppKey? { appid.isEmpty ? nil : AppKey(env: env, appid: appid) }
 }
 
-/// Applies an `EventFilter`. An evacuation belongs to the history of the apps that have an instance
+/// Applies an `EventFilter`. An evacuation belongs to the events of the apps that have an instance
 /// in its zone or on its machine at present.
 struct EventMatcher {
     private let filter: EventFilter

@@ -16,7 +16,7 @@ package enum Exchange: Equatable, Sendable {
     /// because several nodes may be behind one address.
     case eventSync([EventPosition])
     case consumers(ConsumerFilter)
-    /// Only for a node with `Capabilities.witness`.
+    /// Only for a node with `Capabilities.indirectChecks`.
     case checkRequests([IndirectCheckRequest])
     /// Only for a node with `Capabilities.summary`.
     case zoneResults(ZoneResultQuery)
@@ -125,7 +125,7 @@ package struct ChangesReply: Equatable, Sendable {
     package var unsteady: [String] = []
     /// Whether the responder is paused again and again, and so gives up its duties.
     package var isStuttering = false
-    /// The zones that the responder has many records for, or copies the registry from.
+    /// The zones that the responder has many records for, or gets a transfer of the registry from.
     package var backlogZones: [String] = []
     /// Has the `formerName` only in the response to a ping or to another lineage.
     package var lineage = Lineage()

@@ -1,8 +1,9 @@
-/// Keeps a cancel by ID for a service that the node has not heard of yet.
+/// Keeps a deregistration by ID for a service that the node does not know yet.
 ///
-/// The tombstone is an ordinary cancel of a key that no instance has, so every release passes it
-/// on. The key's hostname is the machine and the ID, and its appid the scope: the apps that the
-/// caller may write. Where it meets a service with an earlier register, that is cancelled in turn.
+/// The tombstone is an ordinary deregistration of a key that no instance has, so every release
+/// passes it on. The key's hostname is the machine and the ID, and its appid the scope: the apps
+/// that the caller may write. Where it meets a service with an earlier registration, that service
+/// is deregistered in turn.
 package enum IDTombstone {
     package static let everyApp = Array("*".utf8)
     /// Stands beside the tombstones of narrower scopes, so that those are seldom searched for.
@@ -33,7 +34,8 @@ package enum IDTombstone {
             machine: Array(hostname[..<split]), purpose: .other)
     }
 
-    /// The latest of the cancels that mean the instance. `cancel` finds the tombstone of a key.
+    /// The latest of the deregistrations that mean the instance. `cancel` finds the tombstone of a
+    /// key.
     static func latest(
         for key: InstanceKey, _ content: InstanceContent, cancel: (InstanceKey) -> Record?
     ) -> Record? {

@@ -72,7 +72,7 @@ package enum Input: Sendable {
     case channelClosed(UInt32, byClient: Bool)
     /// The results of an `Effect.probe`, in the order of its addresses.
     case probed(UInt64, [Probe.Result])
-    /// Turns crash detection on, for the instances whose clients are heard from now on.
+    /// Turns crash detection on, for the instances that send a heartbeat from now on.
     case probesAllowed(ProbeRule)
     /// The result of an `Effect.check`.
     case checked(UInt64, CheckRun.Result)
@@ -88,7 +88,8 @@ package enum Input: Sendable {
     /// could not be read then. In that case it writes nothing until it has sent this.
     /// A large store comes in parts; see `Transaction.isContinued`.
     indirect case restored(Transaction?)
-    /// Whether the store lacks records that it once had. Such a node is no peer's full copy.
+    /// Whether the store lacks records that it once had. Such a node does not count as holding all
+    /// of a peer's records.
     case storeLost(Bool)
     /// The store has synced the last `Effect.save`. `isEmpty`: it had to begin with a new file.
     /// `pause`: how long it would like to rest.

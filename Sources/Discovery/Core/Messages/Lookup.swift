@@ -65,14 +65,15 @@ package struct LookupResult: Sendable {
     package var spellings: [AppKey] = []
     /// Several instances fit equally well. `instance` is nil then.
     package var isAmbiguous = false
-    /// For a register: the machine's services with the ID that it has given up.
+    /// For a registration: the machine's services with the ID that it has given up.
     package var replaced: [Instance] = []
-    /// For a register in a zone where the machine has no such service: what it has in others.
+    /// For a registration in a zone where the machine has no such service: what it has in others.
     package var elsewhere: [Instance] = []
     /// Whether the machine has further services with the ID in the node's zone.
     package var hasSiblings = false
     /// For a hostname that was not found: its keys in all zones. The first is the one to register:
-    /// that for which an order holds, or else that in the wanted zone, or else in the node's zone.
+    /// the key for which an operator action holds, or else the key in the wanted zone, or else in
+    /// the node's zone.
     package var absentKeys: [InstanceKey] = []
     /// For a heartbeat of nobody in particular: the machine's services with the ID in other apps.
     package var namesakes: [Instance] = []

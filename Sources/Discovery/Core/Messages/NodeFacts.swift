@@ -1,7 +1,7 @@
 /// What the node contributes to its list of problems, all from one moment.
 package struct NodeFacts: Sendable {
     package let report: NodeReport
-    /// Whether a copy of the registry is still arriving.
+    /// Whether a transfer of the registry is still arriving.
     package let isTransferring: Bool
     /// False while providers may still have to register again after an empty start.
     package let holdsAll: Bool

@@ -41,7 +41,7 @@ package struct HealthReport: Sendable {
     package let waitingChecks: Int
     /// Whether the checks of most machines of a zone time out.
     package let isInMassTimeout: Bool
-    /// Instances, hidden ones too. Has no entry for a count of 0.
+    /// Instances, unlisted ones too. Has no entry for a count of 0.
     package let liveness: [Liveness: Int]
     package let appsFailingOpen: Int
 }

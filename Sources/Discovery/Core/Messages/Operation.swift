@@ -9,9 +9,9 @@ package enum Operation: Sendable {
     indirect case set(SetRequest)
     /// A drain, or its early end.
     indirect case drain(DrainRequest)
-    /// A traffic order, or its end.
+    /// A traffic rule, or its end.
     indirect case steer(TrafficRequest)
-    /// The traffic orders in force: all, or those that concern one app.
+    /// The traffic rules in force: all, or those that concern one app.
     case rules(AppKey?)
     case query(Query)
     case nodes(ofAllZones: Bool = false)
@@ -26,7 +26,7 @@ package enum Operation: Sendable {
     indirect case examine(Examination)
     /// The state of the node, for an operator. `app`: one app in detail. `listsApps`: all of `env`.
     case inspect(env: [UInt8], app: AppKey? = nil, listsApps: Bool = false)
-    /// A message from another node of this project. Go nodes never send one.
+    /// A message from another node of this project. bilibili nodes never send one.
     indirect case exchange(Exchange, ExchangeVersion = .v1)
 
     package enum Kind: Sendable {
@@ -85,7 +85,7 @@ package enum Operation: Sendable {
         }
     }
 
-    /// Names the connection of a provider's register or renewal, for crash detection.
+    /// Names the connection of a provider's registration or renewal, for crash detection.
     @inline(__always)
     package mutating func attach(_ channel: @autoclosure () -> Channel) {
         switch self {

@@ -1,11 +1,11 @@
 /// The result of an `Operation`. Expected failures are values, not errors.
 package enum Outcome: Sendable {
-    /// A successful register, cancel or set.
+    /// A successful registration, deregistration or update.
     case done
     case renewed(Instance, renewed: WallTime)
     /// A renewal from a node that holds an older version. That node takes over ours.
     case senderIsOlder(Instance, renewed: WallTime)
-    /// A renewal from a node that holds a newer version. That node then sends a register.
+    /// A renewal from a node that holds a newer version. That node then sends a registration.
     case senderIsNewer(Instance, renewed: WallTime)
     /// There is no such instance, or drain. `hasSiblings`, for a renewal: its app has other
     /// instances in its zone.
@@ -33,7 +33,7 @@ package enum Outcome: Sendable {
     case refused(Refusal, String)
 }
 
-/// An app of a query that has no instance in the zone asked for, or is hidden.
+/// An app of a query that has no instance in the zone asked for, or is denied.
 package struct MissingApp: Hashable, Sendable {
     package let key: AppKey
     /// The app's timestamp, if it has instances in other zones and the query did not wait.

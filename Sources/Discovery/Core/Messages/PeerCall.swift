@@ -38,11 +38,11 @@ package struct PeerReply: Equatable, Sendable {
         case notAdmitted(String)
     }
 
-    /// The process that responded; nil for a Go node, and if there was no response.
+    /// The process that responded; nil for a bilibili node, and if there was no response.
     package var node: NodeID?
     /// The wall time of the responder; nil if it did not tell.
     package var wall: WallTime?
-    /// The version that the exchange was sent in. Means nothing without `node`.
+    /// The version that the message was sent in. Means nothing without `node`.
     package var version: ExchangeVersion
     /// Means nothing without `node`.
     package var capabilities: Capabilities = []

@@ -4,7 +4,7 @@ extension Outcome {
         .refused(.notReady, "this node started a moment ago and does not know all instances yet")
     }
 
-    /// For an order that finds nothing, while a missed peer may have what it is about.
+    /// For an operator action that finds nothing, while an unreachable peer may have its subject.
     package static var mayBeElsewhere: Outcome {
         .refused(.notReady, "not known here, but this node cannot reach all others: try again")
     }

@@ -5,7 +5,7 @@ package struct Transaction: Sendable {
         package var key: InstanceKey
         /// Nil if the node knows nothing of the key any more: the store deletes the row.
         package var record: Record?
-        /// When the client was last heard of, or when the instance was cancelled or evicted. Nil
+        /// The time of the last heartbeat, or when the instance was deregistered or evicted. Nil
         /// for an instance that renews in time: its renewals are not written. Those of a machine
         /// are, because the time tells its own services from those of the next machine.
         package var heard: WallTime?

@@ -25,9 +25,10 @@ package struct Registration: Sendable {
     package var checkHeaders: [CheckHeader] = []
     /// The positions of the checks that keep the headers they have, if they are unchanged.
     package var keptChecks: [(old: Int, new: Int)] = []
-    /// Instances that are cancelled if this one is accepted.
+    /// Instances that are deregistered if this one is accepted.
     package var replaces: [InstanceKey] = []
-    /// Instances whose orders and drains a new one takes over, besides those that it replaces.
+    /// Instances whose operator actions and drains a new instance takes over, besides the instances
+    /// that it replaces.
     package var follows: [InstanceKey] = []
     package var endsMaintenance = false
     /// Whether a TTL that has run out waits for a heartbeat, and does not take this for one.
@@ -36,8 +37,8 @@ package struct Registration: Sendable {
     package var isFromProcess = false
     /// Whether this changes only what differs from the present instance; see `Node.asEdit`.
     package var isEdit = false
-    /// Set if this only amends the instance in that version, which keeps the source and the time
-    /// of its register. Refused if the instance has changed since.
+    /// Set if this only amends the instance in that version, which keeps the source and the time of
+    /// its registration. Refused if the instance has changed since.
     package var basis: RecordVersion?
 
     package init(
@@ -77,8 +78,8 @@ package struct Cancellation: Sendable {
     /// Further keys that get a tombstone, such as an `IDTombstone`.
     package var tombstones: [InstanceKey] = []
     package var sender: Sender
-    /// The version of the cancel; 0 if the relaying node gives none. Then the cancel removes
-    /// whatever version is stored.
+    /// The version of the deregistration; 0 if the relaying node gives none. Then the
+    /// deregistration removes whatever version is stored.
     package var version: RecordVersion
     /// Empty if a peer relays the write.
     package var author = ClientIdentity()
@@ -90,7 +91,7 @@ package struct Cancellation: Sendable {
     }
 }
 
-/// A `set`: new status, new metadata, or both, for hosts of one application in one zone.
+/// An update: new status, new metadata, or both, for hosts of one application in one zone.
 package struct SetRequest: Sendable {
     package enum Metadata: Equatable, Sendable {
         case unchanged

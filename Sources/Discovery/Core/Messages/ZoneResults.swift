@@ -1,4 +1,4 @@
-/// A place in the log of what one node has concluded about the instances of its zone.
+/// A place in the log of one node's results for the instances of its zone.
 package struct ZoneResultPosition: Equatable, Sendable {
     /// Names the log. It changes when the node starts, and when it compacts the log.
     package var epoch: UInt64 = 0
@@ -11,7 +11,7 @@ package struct ZoneResultQuery: Equatable, Sendable {
     package var sender: NodeID
     /// Nil makes this a notice: the sender's own log has grown since the receiver read it.
     package var after: ZoneResultPosition?
-    /// A page that has reached this size takes no further conclusion.
+    /// A page that has reached this size takes no further result.
     package var bytesMax = 0
 
     package init(sender: NodeID) { self.sender = sender }

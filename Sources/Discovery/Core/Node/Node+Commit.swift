@@ -160,8 +160,8 @@ extension Node {
         return slot
     }
 
-    /// `cancelled`: the version of the cancel; nil if the instance was not cancelled. `age`: how
-    /// long ago a peer took the cancel.
+    /// `cancelled`: the version of the deregistration; nil if the instance was not deregistered.
+    /// `age`: how long ago a peer took the deregistration.
     mutating func remove(
         _ slot: Slot, cancelled: RecordVersion?, age: TimeSpan = .zero, isLasting: Bool = false,
         in step: inout Step

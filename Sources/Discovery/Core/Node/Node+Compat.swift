@@ -15,14 +15,14 @@ extension Node {
         }
     }
 
-    /// Called when a write from a peer without the exchange has been taken.
+    /// Called when a write from a peer without the replication protocol has been taken.
     mutating func overruleLegacyWrite(of key: InstanceKey, in step: inout Step) {
         if let slot = registry.find(key) { overrule(slot, in: &step) }
         if key.isOfNode { reissueLastInstances(in: &step) }
     }
 
-    /// A bilibili node registers itself when it has copied `fetch/all`. That shows an app's last
-    /// instances as out of traffic, which such a node must not hold; see `LegacyPeers`.
+    /// A bilibili node registers itself when it has read `fetch/all`. That route shows an app's
+    /// last instances as out of traffic, which such a node must not hold; see `LegacyPeers`.
     private mutating func reissueLastInstances(in step: inout Step) {
         for slot in legacy.criticalInstancesOfEmptyApps(registry) {
             commit(.reissue(for: .health), to: slot, in: &step)
@@ -48,7 +48,7 @@ extension Node {
         legacy.noteOverruled(held.key, at: step.now)
     }
 
-    /// Called when a Go node has renewed another version. With a drain or an evacuation, this
+    /// Called when a bilibili node has renewed another version. With a drain or an evacuation, this
     /// node's own reissues cause that. The client is alive all the same, and only a living one is
     /// sent.
     mutating func noteConflictingRenewal(of slot: Slot, from sender: Sender, in step: inout Step) {

@@ -60,7 +60,7 @@ extension Node {
         step.log(.critical(instance.key, failure))
     }
 
-    /// Called when the client was heard, here or at a peer. Ends an earlier verdict.
+    /// Called for a heartbeat, received here or at a peer. Ends an earlier crash report.
     @inline(__always)
     mutating func noteSignOfLife(of slot: Slot, in step: inout Step) {
         if checks.hasSuspicions { checks.noteHeartbeat(of: slot, at: step.now) }
@@ -74,7 +74,7 @@ extension Node {
             leases.heartbeats[slot].time >= crash.time
         else { return }
         dropReport(on: slot, in: &step)
-        // As a write, the heartbeat ends the verdict at peers without the delay of renewals.
+        // As a write, the heartbeat ends the crash report at peers without the delay of renewals.
         if leases.heartbeats[slot].isHere { cluster.replicate([registry[slot].key], at: step.now) }
     }
 
@@ -104,10 +104,10 @@ extension Node {
             case .replicatePort(let slot):
                 cluster.replicateToCheckers(slot, at: step.now)
             case .reviewMachine(let slot, let since):
-                removeIfLeftBehind(slot, silentSince: since, in: &step)
+                removeIfLeftBehind(slot, since: since, in: &step)
             case .remove(let slot, let reason):
-                // The cancel has the version of the instance, so that a register which this node
-                // has not heard of outlives it.
+                // The deregistration has the version of the instance, so that a registration which
+                // this node has missed outlives it.
                 let old = registry[slot]
                 remove(slot, cancelled: old.version, in: &step)
                 step.record(
@@ -122,7 +122,7 @@ extension Node {
         if hasHealthWork {
             if checks.takeRosterReviewDue(at: step.now) {
                 if checks.entries.declaredCount + checks.entries.overduePortCount > 0 {
-                    cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
+                    cluster.pingCheckers(idleFor: HealthMonitor.pingInterval, in: &step)
                 }
                 if !checks.isEmpty { checks.reviewCheckingNodes(among: checkers(), at: step.now) }
                 if checks.entries.ttlCount > 0, !cluster.withholdingPeers.isEmpty {

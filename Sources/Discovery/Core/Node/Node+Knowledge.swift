@@ -93,7 +93,7 @@ extension Node {
         if knowledge == .empty, store.isOn, !cluster.reachesNodeOfThisProject {
             restoration.knowledge = .founding
         }
-        // Nodes of earlier releases send a copy no tombstones.
+        // Nodes of earlier releases send no tombstones in a transfer.
         if knowledge.wantsTombstones, cluster.reachesOnlyEarlierReleases {
             removals.noteForgotten(until: step.version)
         }

@@ -68,7 +68,7 @@ extension Node {
         let zones = cluster.unreachedZones()
         // The responses say which zones the peers miss.
         if !cluster.unreachableZones.isEmpty {
-            cluster.pingCheckers(silentFor: HealthMonitor.pingInterval, in: &step)
+            cluster.pingCheckers(idleFor: HealthMonitor.pingInterval, in: &step)
         }
         if lostZones.update(zones, hasUnreachablePeer: cluster.hasUnreachablePeer, at: step.now) {
             livenessSweep.begin(count: registry.slots.count)

@@ -103,7 +103,7 @@ extension Node {
         return same
     }
 
-    /// The cancel by ID that means an instance which is not here.
+    /// The deregistration by ID that means an instance which is not here.
     mutating func cancelByID(of key: InstanceKey, _ content: InstanceContent, at now: Instant)
         -> Record?
     {
@@ -113,8 +113,8 @@ extension Node {
         }
     }
 
-    /// Called with the cancel of a key that is not here. If that is an `IDTombstone`, cancels the
-    /// services that it means.
+    /// Called with the deregistration of a key that is not here. If that is an `IDTombstone`,
+    /// deregisters the services that it means.
     mutating func applyCancelByID(_ key: InstanceKey, in step: inout Step) {
         guard settings.isHealthAware, let query = IDTombstone.query(of: key) else { return }
         let search = registry.search(for: query, in: settings.zone)
@@ -133,8 +133,8 @@ extension Node {
         }
     }
 
-    /// Called when checks have turned critical. A register could not tell yet that the service had
-    /// gone from its old address, or from its old zone; now that shows.
+    /// Called when checks have turned critical. A registration could not tell yet that the service
+    /// had gone from its old address, or from its old zone; now that shows.
     mutating func removeIfSucceeded(_ slot: Slot, in step: inout Step) {
         guard let entry = checks.entries.entry(of: slot), entry.hasFailed,
             !cluster.hasUnreachablePeer,

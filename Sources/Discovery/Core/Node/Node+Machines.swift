@@ -16,20 +16,20 @@ extension Node {
         }
     }
 
-    /// Removes the silent check of a machine whose address another one has taken. That shows when
-    /// all living services of the machine have registered during the silence, and one has waited
-    /// for as long as the check needs to be heard again. Evidence of a failure keeps the check, and
-    /// so does a missed peer, which may hear it, up to the ceiling.
-    mutating func removeIfLeftBehind(_ slot: Slot, silentSince: WallTime, in step: inout Step) {
+    /// Removes the check of a machine whose address another machine has taken. That shows when the
+    /// check times out, all living services of the machine have registered during the time-out, and
+    /// one of them has waited for as long as the check needs to pass again. A failure keeps the
+    /// check. So does an unreachable peer, which may get its heartbeats, up to the ceiling.
+    mutating func removeIfLeftBehind(_ slot: Slot, since: WallTime, in step: inout Step) {
         guard let entry = checks.entries.entry(of: slot), entry.latestState != .critical,
             registry[slot].ownStatus == .up
         else { return }
-        // A record that came with a wrong age can put the silence before the check began.
-        let silentSince = max(silentSince, registry[slot].upSince)
+        // A record that came with a wrong age can put the time-out before the check began.
+        let timedOutAt = max(since, registry[slot].upSince)
         let living = ownServices(ofRecord: slot).filter { $0.conditions.health?.state != .critical }
-        guard living.allSatisfy({ $0.registered > silentSince }) else { return }
+        guard living.allSatisfy({ $0.registered > timedOutAt }) else { return }
         // A client that registers again and again does not begin its wait anew.
-        let arrivals = living.map { $0.upSince > silentSince ? $0.upSince : $0.registered }
+        let arrivals = living.map { $0.upSince > timedOutAt ? $0.upSince : $0.registered }
         guard let arrival = arrivals.min() else { return }
         let waited = step.wall - max(arrival, registry[slot].registered)
         if cluster.hasUnreachablePeer, waited < checks.ceiling { return }

@@ -2,10 +2,11 @@
 ///
 /// Merging is not commutative: it reads the clock, the leases and the tombstones, and may issue a
 /// version. Nodes converge all the same. Of two records of a key, all nodes prefer the same one:
-/// the higher version, then a cancel, then a fixed order of contents. Where that would be wrong, a
-/// node issues a version above both and replicates it like a client's write. It does so only for a
-/// register that the other record has missed, so that ends. Anti-entropy then brings every node the
-/// greatest record. Evictions are not agreed on: each node evicts by its own `Heartbeats`.
+/// the higher version, then a deregistration, then a fixed order of contents. Where that would be
+/// wrong, a node issues a version above both and replicates it like a client's write. It does so
+/// only for a registration that the other record has missed, so that ends. Anti-entropy then brings
+/// every node the greatest record. Evictions are not agreed on: each node evicts by its own
+/// `Heartbeats`.
 extension Node {
     mutating func merge(_ record: Record, in step: inout Step) -> Merged {
         if step.isTooFarAhead(record.version), !record.key.isHealth {
@@ -109,7 +110,8 @@ extension Node {
 
     // MARK: Removals
 
-    /// Whether the record is a cancel that only a `set` has followed, which had missed it.
+    /// Whether the record is a deregistration that only an update has followed, which had missed
+    /// it.
     private mutating func cancels(_ record: Record, _ slot: Slot) -> Bool {
         guard record.kind == .cancelled, let amendment = registry.amendments[slot] else {
             return false
@@ -132,8 +134,9 @@ extension Node {
             applyCancelByID(record.key, in: &step)
             return .taken
         }
-        // Versions do not show whether the client has registered here since the cancel, because the
-        // clocks of two nodes differ. `since` is negative if the clock was set back meanwhile.
+        // Versions do not show whether the client has registered here since the deregistration,
+        // because the clocks of two nodes differ. `since` is negative if the clock was set back
+        // meanwhile.
         let held = registry[slot]
         let since = step.wall - held.registered
         if !own.origin.isEmpty, registry.origins[held.origin] == own.origin,
@@ -144,7 +147,8 @@ extension Node {
             return .stale(records.record(at: slot, step.now))
         }
         keepActions(of: slot, cancelled: record.version, in: &step)
-        // Such a peer may hold the `set` that has missed the cancel, and would bring it back.
+        // Such a peer may hold the update that has missed the deregistration, and would bring it
+        // back.
         let isRaised = held.version > record.version && cluster.hasPeersWithoutAmendments
         let version = isRaised ? held.version : record.version
         remove(slot, cancelled: version, age: age, isLasting: record.isLasting, in: &step)
@@ -246,7 +250,8 @@ extension Node {
         return .taken
     }
 
-    /// Turns a cancel by ID that came after the record's register into a cancel of its key.
+    /// Turns a deregistration by ID that came after the record's registration into a deregistration
+    /// of its key.
     private mutating func takeCancelByID(of record: Record, _ spec: InstanceSpec, at now: Instant) {
         guard let cancel = cancelByID(of: record.key, spec.content, at: now),
             cancel.version >= record.registerVersion
@@ -257,8 +262,8 @@ extension Node {
         cluster.replicate([record.key], at: now)
     }
 
-    /// A later register than that of the record, which this node holds or has evicted. It comes
-    /// with the record's sign of life, and with what a `set` has changed there.
+    /// A later registration than that of the record, which this node holds or has evicted. It comes
+    /// with the record's sign of life, and with what an update has changed there.
     private mutating func registerMissed(by record: Record, _ slot: Slot?, at now: Instant)
         -> Record?
     {
@@ -279,7 +284,7 @@ extension Node {
         return last
     }
 
-    /// Stores a register or an order that a peer has missed, and replicates it.
+    /// Stores a registration or an operator action that a peer has missed, and replicates it.
     private mutating func reinstate(_ record: Record, in step: inout Step) -> Merged? {
         guard let state = record.state else { return nil }
         let spec = settings.spec(of: record.key, state)

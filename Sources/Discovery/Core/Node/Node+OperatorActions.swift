@@ -1,6 +1,6 @@
 /// Keeps maintenance and overrides through the writes that have missed them; see `ActionLog`.
 extension Node {
-    /// What this node knows of the orders of an instance, also of one that has gone.
+    /// What this node knows of the operator actions of an instance, also of one that has gone.
     mutating func actionLog(of key: InstanceKey, _ slot: Slot?, at now: Instant) -> ActionLog {
         if let slot { return registry.actionLog(of: slot) }
         var log = removals.cancelVersion(of: key, at: now).map(ActionLog.init) ?? ActionLog()
@@ -12,8 +12,8 @@ extension Node {
         return log
     }
 
-    /// Gives a client's register the orders that hold. It may bring one of a kind that has none, as
-    /// an import does. Returns false if they do not fit.
+    /// Gives a client's registration the operator actions that hold. It may bring an action of a
+    /// kind that has none, as an import does. Returns false if they do not fit.
     mutating func keepActions(
         _ held: ActionLog, in state: inout Record.State, of registration: Registration,
         version: RecordVersion
@@ -27,7 +27,7 @@ extension Node {
         return log.isEmpty || state.setActions(log, clientStatus: state.clientStatus, settings)
     }
 
-    /// The same for a client's `set`, which gives or ends the orders that it names.
+    /// The same for a client's update, which gives or ends the actions that it names.
     mutating func giveActions(
         _ change: SetRequest.Change, at slot: Slot, version: RecordVersion,
         to state: inout Record.State
@@ -54,8 +54,8 @@ extension Node {
         return RecordVersion((isOperators ? known.next : known).rawValue | 1)
     }
 
-    /// Completes a newer record with the orders that it has missed. Returns true if there were any:
-    /// the record then has the next version, and must be replicated.
+    /// Completes a newer record with the operator actions that it has missed. Returns true if there
+    /// were any: the record then has the next version, and must be replicated.
     mutating func addMissedActions(
         to record: inout Record, _ state: inout Record.State, _ slot: Slot?, at now: Instant
     ) -> Bool {
@@ -84,7 +84,7 @@ extension Node {
         return true
     }
 
-    /// Takes the later orders of an older record.
+    /// Takes the later operator actions of an older record.
     mutating func takeActions(of older: Record, for slot: Slot, in step: inout Step) {
         guard let state = older.state, state.actionVersions?.isEmpty == false else { return }
         var log = ActionLog(state, version: older.version, known: ActionLog())
@@ -92,8 +92,9 @@ extension Node {
         take(log, for: slot, in: &step)
     }
 
-    /// Lets the orders and the drain of a service follow it to its new key. `registration`: the
-    /// client's, if that is being carried out: the orders then count as given with it.
+    /// Lets the operator actions and the drain of a service follow it to its new key.
+    /// `registration`: the client's, if that is being carried out: the actions then count as given
+    /// with it.
     mutating func handOverActions(
         from old: Slot, to new: Slot, with registration: Registration? = nil, in step: inout Step
     ) {
@@ -106,9 +107,10 @@ extension Node {
         handOver(held, to: new, version: version, in: &step)
     }
 
-    /// Called before a peer's cancel removes an instance. A service that moves is cancelled at its
-    /// old address and registered at its new one, by a node that may have missed its maintenance,
-    /// override or drain. That registration may arrive later, so the last record is kept for it.
+    /// Called before a peer's deregistration removes an instance. A service that moves is
+    /// deregistered at its old address and registered at its new one, by a node that may have
+    /// missed its maintenance, override or drain. That registration may arrive later, so the last
+    /// record is kept for it.
     mutating func keepActions(of slot: Slot, cancelled version: RecordVersion, in step: inout Step)
     {
         let old = registry[slot]
@@ -134,7 +136,7 @@ extension Node {
         handOver(actions, to: slot, version: nil, in: &step)
     }
 
-    /// `version`: nil keeps that of each order.
+    /// `version`: nil keeps the version of each action.
     private mutating func handOver(
         _ held: ActionLog, to slot: Slot, version: RecordVersion?, in step: inout Step
     ) {
@@ -145,7 +147,7 @@ extension Node {
         take(passed, for: slot, in: &step)
     }
 
-    /// If that changes what is ordered, the instance gets the next version, and is replicated.
+    /// If that changes the actions in force, the instance gets the next version, and is replicated.
     private mutating func take(_ actions: ActionLog, for slot: Slot, in step: inout Step) {
         var log = registry.actionLog(of: slot)
         guard log.merge(actions) else { return registry.setActionVersions(log.versions, of: slot) }

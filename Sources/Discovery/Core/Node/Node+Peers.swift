@@ -238,7 +238,7 @@ extension Node {
         let overdueAfter = leases.overdueAfter(of: slot)
         guard renewal.age < min(overdueAfter, Changes.Renewal.ageMax) else {
             let age = leases.heartbeats.age(of: slot, at: step.now)
-            // A copy looks later with each way that it travels, which would prolong a TTL.
+            // A heartbeat looks later with each hop that it travels, which would prolong a TTL.
             let isFit = renewal.age < Changes.Renewal.ageMax || leases.heartbeats[slot].isHere
             return age < overdueAfter && isFit ? age : nil
         }

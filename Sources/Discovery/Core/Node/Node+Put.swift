@@ -37,7 +37,7 @@ extension Node {
         let app = known ?? registry.ensureApp(appKey)
         let slot = insert(record, state, spec, into: app, in: &step)
         let instance = registry[slot]
-        // In the history, the return of an old registration comes after its eviction.
+        // Among the events, the return of an old registration comes after its eviction.
         let isReturning = removals.evictionVersion(of: key, at: step.now) ?? .min >= record.version
         if spec.declared.lifetime != .permanent,
             let cancel = removals.cancel(of: key, at: step.now), cancel.isLasting
@@ -78,7 +78,7 @@ extension Node {
         let old = registry[slot]
         let (before, declared) = (old.declared, spec.declared)
         let start = servingSince(of: old, after: record, state, in: step)
-        // A register may come from a new process, of which nothing is known.
+        // A registration may come from a new process, of which nothing is known.
         let isNewProcess = state.registered != old.registered
         let hasNewLease =
             before.lifetime != declared.lifetime

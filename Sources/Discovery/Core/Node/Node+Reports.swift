@@ -60,7 +60,7 @@ extension Node {
 
     package var unsavedCount: Int { store.unsavedCount(slotCount: registry.slots.count) }
 
-    /// Whether the store lacks more than copies of a peer's records.
+    /// Whether the store lacks more than the records transferred from a peer.
     package var owesWritesToStore: Bool { store.owesWrites }
 
     package func countUnstored() -> Int { store.countUnstored(records) }
@@ -135,7 +135,7 @@ extension Node {
         step.respond(to: survey.request, .events(report))
     }
 
-    /// The instances with the hostname that the query names, hidden ones too.
+    /// The instances with the hostname that the query names, unlisted ones too.
     private func rows(of query: EventQuery, at now: Instant) -> [EventReport.Row] {
         guard !query.hostname.isEmpty, let app = registry.findApp(query.app.packed.span) else {
             return []

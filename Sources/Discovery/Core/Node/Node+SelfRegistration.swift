@@ -1,11 +1,11 @@
-/// Registers, renews and cancels the node's own instance.
+/// Registers, renews and deregisters the node's own instance.
 extension Node {
     mutating func announce(_ address: String, secure: String?, in step: inout Step) {
         own.announce(address, secure: secure)
         cluster.announce(address)
         checks.announce(address)
         if own.slot == nil {
-            // Peers may have sent the instance, or its cancel, from before a restart.
+            // Peers may have sent the instance, or its deregistration, from before a restart.
             let stored = registry.find(own.key)
             let version = step.nextVersion(
                 after: stored.map { registry[$0].version },

@@ -108,7 +108,7 @@ extension Node {
     /// enough for a thousand instances with 3 KB of metadata in a few entries each.
     static let setCostMax = 4 << 20
 
-    /// Stores the new state of one instance, and returns its key. Returns nil if the `set` is
+    /// Stores the new state of one instance, and returns its key. Returns nil if the update is
     /// relayed, and not newer than what is here.
     private mutating func carryOut(_ plan: Plan, _ request: SetRequest, in step: inout Step)
         -> InstanceKey?
@@ -144,7 +144,7 @@ extension Node {
         return old.key
     }
 
-    /// The new state that a `set` gives one instance.
+    /// The new state that an update gives one instance.
     private struct Plan {
         let slot: Slot
         let spec: InstanceSpec

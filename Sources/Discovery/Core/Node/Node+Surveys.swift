@@ -25,7 +25,8 @@ struct Survey {
         if case .splitUpdate(let preview, _) = subject { preview } else { nil }
     }
 
-    /// Whether the peer is known to have nothing to say, and so is neither asked nor missed.
+    /// Whether the peer is known to have nothing to say, and so is neither asked nor reported as
+    /// unreachable.
     fileprivate func leavesOut(_ peer: Peer) -> Bool {
         switch subject {
         case .why: peer.gaps.contains(.exchange)

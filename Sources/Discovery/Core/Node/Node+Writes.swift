@@ -1,5 +1,5 @@
-/// Registers and cancels. A client's write always takes effect, so it gets a version above any that
-/// this node knows. A relayed one is merged.
+/// Registrations and deregistrations. A client's write always takes effect, so it gets a version
+/// above any that this node knows. A relayed write is merged.
 extension Node {
     mutating func register(_ id: RequestID, _ registration: Registration, in step: inout Step) {
         step.journal.statistics.registrations += 1
@@ -8,8 +8,8 @@ extension Node {
                 held: registry.instance(registration.key), at: step.wall)
             let merged = merge(record, in: &step)
             if case .refused(let rejection) = merged { return step.respond(to: id, rejection) }
-            // The relaying node does not say when it heard the client, so the same version renews
-            // nothing.
+            // The relaying node does not say when it got the client's heartbeat, so the same
+            // version renews nothing.
             if case .taken = merged {
                 overruleLegacyWrite(of: record.key, in: &step)
                 cluster.replicate([record.key], from: registration.sender, at: step.now)
@@ -138,8 +138,8 @@ extension Node {
         return settings.withinLimit(content.merging(standIns, keepsOld: true)) ?? content
     }
 
-    /// A register with a basis is a `set` to other nodes: it yields to a cancel or a register that
-    /// it has missed.
+    /// A registration with a basis is an update to other nodes: it yields to a deregistration or a
+    /// registration that it has missed.
     private mutating func amend(_ slot: Slot, with state: inout Record.State) {
         let old = registry[slot]
         let (before, after) = (old.content.unpacked.metadata, state.content.unpacked.metadata)
@@ -192,7 +192,7 @@ extension Node {
         step.respond(to: id, stored == nil ? .notFound() : .done)
     }
 
-    /// A cancel that finds nothing is kept by name where the instance may still come from.
+    /// A deregistration that finds nothing is kept by name where the instance may still come from.
     private mutating func cancelForClient(
         _ id: RequestID, _ key: InstanceKey?, _ tombstones: [InstanceKey], in step: inout Step
     ) {

@@ -1,8 +1,8 @@
 /// How far back a node's records go.
 ///
 /// A node has *history* if it knows what the cluster has stored and forgotten. Only such a node
-/// judges an unconfirmed store, and only a copy of its records makes a lost store whole. Whether
-/// the node also knows all instances with a lease is a matter of time; see `Readiness`.
+/// judges an unconfirmed store, and only a transfer of its records makes a lost store whole.
+/// Whether the node also knows all instances with a lease is a matter of time; see `Readiness`.
 enum Knowledge: Equatable {
     /// The node has started without history, and has met no peer with history.
     case empty

@@ -141,8 +141,8 @@ struct StoreQueue {
     // MARK: Transactions
 
     /// When the store is handed the next transaction; nil while it writes. A pause of the store
-    /// ends in time to sync every change within 2 s. `isTransferring`: the copy of the registry needs
-    /// the processor, so its records cut no pause short.
+    /// ends in time to sync every change within 2 s. `isTransferring`: the transfer of the registry
+    /// needs the processor, so its records cut no pause short.
     @inline(__always)
     func nextDue(eventCount: Int, isStopping: Bool, isTransferring: Bool = false) -> Instant? {
         if underWay != nil { return nil }
@@ -221,16 +221,16 @@ struct StoreQueue {
         !isOn || isDone ? 0 : max(1, waitingCount(slotCount) + (underWay?.count ?? 0))
     }
 
-    /// Whether more waits than the copies of a peer's records.
+    /// Whether more waits than the records transferred from a peer.
     var owesWrites: Bool {
         isOn
             && (startsOver || nextSlot != nil || !rules.isEmpty || outbox.holds(.registration)
                 || underWay?.contains { $0.write.priority != .repair } == true)
     }
 
-    /// How many records a start would miss, or find in an older version, without those copied from
-    /// a peer. Unlike `unsavedCount` it is exact, leaves out a transaction that has only the time,
-    /// and walks all that waits.
+    /// How many records a start would miss, or find in an older version, without the records
+    /// transferred from a peer. Unlike `unsavedCount` it is exact, leaves out a transaction that
+    /// has only the time, and walks all that waits.
     func countUnstored(_ records: RecordSource) -> Int {
         guard isOn else { return 0 }
         var (rest, keys) = (self, Set<InstanceKey>())

@@ -4,8 +4,8 @@ extension Transaction {
     /// evicted. Permanent instances have no such limit.
     package static let awayMax = 10 * TimeSpan.minute
 
-    /// Drains and orders come first, so that no instance is ever shown without them. Removed
-    /// instances come last: if there are too many to keep, the node takes no old instance.
+    /// Drains and operator actions come first, so that no instance is ever shown without them.
+    /// Removed instances come last: if there are too many to keep, the node takes no old instance.
     var mergeOrder: [Int] {
         var (drains, instances, removed): ([Int], [Int], [Int]) = ([], [], [])
         for index in rows.indices {
@@ -39,7 +39,8 @@ extension Transaction {
             record.kind = .instance(state)
         }
         if away < .zero, row.key.isTrafficRule || row.key.isOfMachine {
-            // No order may begin again, and no machine seem silent for longer than it was.
+            // No operator action may begin again, and no machine's time-out may seem longer than it
+            // was.
             record.age = max(.zero, time - (row.heard ?? time))
         } else if away < .zero {
             // The clock was set back: how old the row is cannot be known. A drain begins again.

@@ -1,6 +1,6 @@
 /// What a node holds, in the terms of anti-entropy.
 extension RecordSource {
-    /// The evidence of checks has a bucket of its own, which version 1 lacks.
+    /// The reports of checks have a bucket of their own, which version 1 lacks.
     func digest(in version: ExchangeVersion) -> UInt64 {
         registry.total ^ (version == .v1 ? 0 : checks.reports.total)
     }
@@ -127,8 +127,8 @@ extension RecordSource {
         return differences
     }
 
-    /// The records of instances that do not pass, and the verdicts. In case they do not all fit,
-    /// each response begins at another place.
+    /// The records of instances that do not pass, and the crash reports. In case they do not all
+    /// fit, each response begins at another place.
     private func unwellRecords(bytesMax: Int, at now: Instant) -> [Record] {
         var (records, size) = ([Record](), 0)
         let count = max(1, checks.entries.count)

@@ -49,7 +49,7 @@ struct StoredRecords: Sendable {
         return removals.cancel(of: key, at: now) ?? removals.storedEviction(of: key, at: now)
     }
 
-    /// The keys for `recordWithoutInstance`. A key that was evicted and cancelled comes twice.
+    /// The keys for `recordWithoutInstance`. A key that was evicted and deregistered comes twice.
     var keysWithoutInstance: [InstanceKey] {
         rules.all.map(\.record.key) + removals.cancelledKeys + removals.evictedKeys
     }

@@ -18,7 +18,7 @@ struct DeltaLog {
 
     init(from change: UInt64) { oldest = change }
 
-    /// `countMax`: a small app needs no long history, because its list is as short.
+    /// `countMax`: a small app needs no long delta log, because its list is as short.
     mutating func append(_ key: InstanceKey?, change: UInt64, countMax: Int) {
         entries.append((change, key))
         while entries.count > min(countMax, Self.countMax), let dropped = entries.popFirst() {

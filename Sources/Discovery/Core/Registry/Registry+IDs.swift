@@ -3,8 +3,8 @@
 /// 1. The machine's own: the service at its address, or else those that it has registered. The
 ///    node's zone comes first.
 /// 2. Or else the only one with the ID, if `IDQuery.Reach` allows that.
-/// 3. A register replaces the service at its address, and those that the machine has registered at
-///    other addresses, unless they are alive: then the caller is a proxy before replicas.
+/// 3. A registration replaces the service at its address, and those that the machine has registered
+///    at other addresses, unless they are alive: then the caller is a proxy before replicas.
 extension Registry {
     /// A query, with what the node adds to it.
     struct IDSearch {
@@ -18,7 +18,7 @@ extension Registry {
     private enum Role: Int { case address, registrar }
 
     private static let candidatesMax = 100
-    /// For so long after its register, a service that has not passed may still be starting.
+    /// For so long after its registration, a service that has not passed may still be starting.
     private static let startTime = 30 * TimeSpan.second
 
     func search(for query: IDQuery, in zone: String) -> IDSearch {
@@ -55,7 +55,7 @@ extension Registry {
             named: search.subject, search, query.addresses == .overlapping, countMax: 2, admits)
         guard let slot = all.first, all.count == 1, let ids = ExternalIDs(self[slot].content)
         else { return query.reach == .any && !isHeartbeat ? all : [] }
-        // Otherwise a repeated cancel would remove another replica.
+        // Otherwise a repeated deregistration would remove another replica.
         let removed = [Role.address, .registrar].map {
             externalIDs.removal(of: name(search, query.machine, $0), in: self[slot].key)
         }

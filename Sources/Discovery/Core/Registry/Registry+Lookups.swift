@@ -1,4 +1,4 @@
-/// Finds instances by names that have no zone, and their orders.
+/// Finds instances by names that have no zone, and their operator actions.
 extension Registry {
     func actionLog(of slot: Slot) -> ActionLog {
         guard !actionVersions.isEmpty, let versions = actionVersions[slot] else {
@@ -16,7 +16,7 @@ extension Registry {
         return newest(of: keys.compactMap { find($0) })
     }
 
-    /// A client that has registered in two zones means its later register.
+    /// A client that has registered in two zones means its later registration.
     func newest(of slots: [Slot]) -> [Slot] {
         guard slots.count > 1 else { return slots }
         return [slots.reduce(slots[0]) { self[$1].registered > self[$0].registered ? $1 : $0 }]

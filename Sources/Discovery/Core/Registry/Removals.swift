@@ -1,8 +1,9 @@
 /// The instances that are gone, and the rule for which of them may come back.
 ///
 /// When a client dies, every node evicts its instance by itself. But a node that was paused has
-/// heard no client, and would bring the instance back. So an evicted instance is admitted only if
-/// its client has been heard since. `PauseDetector` has the rules for the paused node's side.
+/// received no heartbeats, and would bring the instance back. So an evicted instance is admitted
+/// only if its client has sent a heartbeat since. `PauseDetector` has the rules for the paused
+/// node's side.
 struct Removals {
     enum Admission: Equatable {
         case admitted
@@ -15,7 +16,8 @@ struct Removals {
 
     private var cancels: Tombstones
     /// An eviction holds the last record if a peer may have missed it, or if it has a maintenance
-    /// or an override. If the client is heard again, the instance returns as it was last written.
+    /// or an override. If the client sends a heartbeat again, the instance returns as it was last
+    /// written.
     private var evictions: Tombstones
     /// These tombstones keep no instance out, and are neither stored nor replicated. They hold the
     /// last records of an outdated store's instances, and of services that may have moved.
@@ -83,7 +85,7 @@ struct Removals {
         cancelVersion(of: key, at: now) != nil || evictionVersion(of: key, at: now) != nil
     }
 
-    /// The last record of an instance that is gone, unless it has been cancelled since.
+    /// The last record of an instance that is gone, unless it has been deregistered since.
     func lastRecord(of key: InstanceKey, at now: Instant) -> Record? {
         let evicted = evictions.lastRecord(of: key, at: now)
         let isRecent = evicted != nil && evictions.age(of: key, at: now) < ceiling
@@ -91,7 +93,7 @@ struct Removals {
         return last.flatMap { cancelVersion(of: key, at: now) ?? .min < $0.version ? $0 : nil }
     }
 
-    /// The last record of the service with this name, if it has moved. A move cancels the old
+    /// The last record of the service with this name, if it has moved. A move deregisters the old
     /// address within 1 µs of the new registration; a separate deregistration does not.
     func service(_ name: InstanceKey, movedAt registered: WallTime, now: Instant) -> Record? {
         guard let cancelled = passive.version(of: name, at: now),
@@ -100,7 +102,8 @@ struct Removals {
         return passive.lastRecord(of: name, at: now)
     }
 
-    /// `age`: how long ago another node took the cancel. `isLasting`: of a permanent instance.
+    /// `age`: how long ago another node took the deregistration. `isLasting`: of a permanent
+    /// instance.
     mutating func addCancel(
         _ key: InstanceKey, version: RecordVersion, age: TimeSpan, isLasting: Bool, at now: Instant
     ) {
@@ -139,9 +142,9 @@ struct Removals {
 
     mutating func forgetCancel(of key: InstanceKey) { cancels.forget(key) }
 
-    /// Decides on an instance that the registry lacks. After a cancel its register must be newer.
-    /// After an eviction its client must not be overdue, or must have been heard since in a newer
-    /// version.
+    /// Decides on an instance that the registry lacks. After a deregistration its registration must
+    /// be newer. After an eviction its client must not be overdue, or must have sent a heartbeat
+    /// since in a newer version.
     mutating func admit(
         _ key: InstanceKey, version: RecordVersion, registerVersion: RecordVersion? = nil,
         heartbeatAge: TimeSpan,

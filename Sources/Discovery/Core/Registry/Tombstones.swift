@@ -76,7 +76,7 @@ struct Tombstones {
         return keys
     }
 
-    /// The version that was cancelled or evicted; nil if there is no tombstone.
+    /// The version that was deregistered or evicted; nil if there is no tombstone.
     func version(of key: InstanceKey, at now: Instant) -> RecordVersion? {
         guard let slot = find(key), self[slot].isInForce(at: now) else { return nil }
         return self[slot].version
@@ -103,9 +103,10 @@ struct Tombstones {
         find(key).map { max(.zero, now - burial(of: $0)) } ?? .zero
     }
 
-    /// Adds a tombstone. `age`: how long ago another node heard of the cancel. So a tombstone that
-    /// is passed on does not live longer. Of two tombstones of a key the higher version is kept.
-    /// The tombstone is lasting if either is, because a returning node may hold the instance.
+    /// Adds a tombstone. `age`: how long ago another node learned of the deregistration. So a
+    /// tombstone that is passed on does not live longer. Of two tombstones of a key the higher
+    /// version is kept. The tombstone is lasting if either is, because a returning node may hold
+    /// the instance.
     mutating func bury(
         _ key: InstanceKey, version: RecordVersion, age: TimeSpan = .zero, isLasting: Bool = false,
         last: Record? = nil, at now: Instant
@@ -137,8 +138,8 @@ struct Tombstones {
         }
     }
 
-    /// Whether an instance may have had a tombstone that was dropped. `heard`: when its client was
-    /// last heard of.
+    /// Whether an instance may have had a tombstone that was dropped. `heard`: the time of its last
+    /// heartbeat.
     func mayHaveDropped(heard: Instant) -> Bool { heard < droppedUntil }
 
     /// Corrects the versions that a wrong clock has made, which no later write could beat.
@@ -155,8 +156,8 @@ struct Tombstones {
         lastRecords = lastRecords.mapValues(redated)
     }
 
-    /// Another node still holds a newer version of the instance, but has not heard from its client
-    /// either. The tombstone takes over that version, so that it is kept out too.
+    /// Another node still holds a newer version of the instance, but has no heartbeat from its
+    /// client either. The tombstone takes over that version, so that it is kept out too.
     mutating func raise(_ key: InstanceKey, to version: RecordVersion) {
         guard let slot = find(key), self[slot].version < version else { return }
         self[slot].version = version

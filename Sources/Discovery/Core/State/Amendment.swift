@@ -1,7 +1,8 @@
-/// What `set` has changed since the last register of an instance.
+/// What updates have changed since the last registration of an instance.
 ///
-/// A record holds the whole instance. So a `set` at a node that has missed a later register would
-/// bring back the old addresses. With this, a node that has that register applies the `set` to it.
+/// A record holds the whole instance. So an update at a node that has missed a later registration
+/// would bring back the old addresses. With this, a node that has that registration applies the
+/// update to it.
 package struct Amendment: Equatable, Sendable {
     package var registerVersion: RecordVersion
     package var hasStatus: Bool
@@ -14,7 +15,7 @@ package struct Amendment: Equatable, Sendable {
         self.keys = keys
     }
 
-    /// The most bytes of `keys`. The value of a further key gives way to a missed register.
+    /// The most bytes of `keys`. The value of a further key gives way to a missed registration.
     package static let keyBytesMax = 512
 
     mutating func add(keys more: [[UInt8]], hasStatus: Bool) {

@@ -6,7 +6,7 @@ package struct Conditions: Equatable, Sendable {
     package var crash: Health?
     /// Nil while the checks pass.
     package var check: Health?
-    /// The checks have been silent for `remove_after`.
+    /// The checks have timed out for `remove_after`.
     package var isPastRemoveAfter = false
     /// The instance is a `MirroredCopy`, and the provider has its own registration or a newer copy.
     package var isSuperseded = false
@@ -34,7 +34,7 @@ package struct Conditions: Equatable, Sendable {
             && !awaitsTraffic
     }
 
-    /// The evidence to show; nil if there is none. A crash outweighs the results of checks.
+    /// The result to show; nil if there is none. A crash outweighs the results of checks.
     package var health: Health? { crash ?? check }
 }
 

@@ -1,4 +1,4 @@
-/// The connection that carries a client's register or renewal.
+/// The connection that carries a client's registration or renewal.
 package struct Channel: Sendable {
     /// The client's IPv6 address in two halves, or its IPv4 address mapped to one.
     package typealias Address = (high: UInt64, low: UInt64)

@@ -1,5 +1,5 @@
 /// A header that an HTTP check sends. It may be a secret, so it is no metadata: it travels beside
-/// the instance, with the source of its register, and no reader gets it.
+/// the instance, with the source of its registration, and no reader gets it.
 package struct CheckHeader: Equatable, Sendable {
     /// The position in `Declarations.checks`.
     package let check: Int

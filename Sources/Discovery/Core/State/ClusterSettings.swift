@@ -17,7 +17,8 @@ package struct ClusterSettings: Sendable, Equatable {
     /// Nodes a cluster may have, configured and announced ones together.
     package var nodesMax = 256
 
-    /// How long a register, cancel or set waits for the zone's reachable nodes to acknowledge.
+    /// How long a registration, deregistration or update waits for the zone's reachable nodes to
+    /// acknowledge.
     package var acknowledgementWait = 100 * TimeSpan.millisecond
     /// How long renewals are gathered before they are replicated. Each message costs time, and a
     /// lease is 450 times as long as this.
@@ -37,7 +38,7 @@ package struct ClusterSettings: Sendable, Equatable {
     /// How long a start may wait for the other nodes in all.
     package var joinTimeout = 15 * TimeSpan.second
     /// An unreachable node is called again after this long, then after twice as long, up to the
-    /// maximum: with `callTimeout`, nodes find each other within 4 s of a healing.
+    /// maximum: with `callTimeout`, nodes find each other within 4 s of the end of a partition.
     package var retryDelay = 250 * TimeSpan.millisecond
     package var retryDelayMax = 2 * TimeSpan.second
     /// How often two nodes compare what they hold.

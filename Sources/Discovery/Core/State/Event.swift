@@ -16,11 +16,11 @@ package struct Event: Equatable, Sendable {
         case undrained
         /// The time of a drain was over.
         case drainEnded
-        /// A register was refused. `text` says why.
+        /// A registration was refused. `text` says why.
         case refused
-        /// `text` has the evidence, and `origin` the node that has seen it.
+        /// `text` has the reason, and `origin` the node that has seen the failure.
         case critical
-        /// The client of a crashed instance was heard again.
+        /// The client of a crashed instance has sent a heartbeat again.
         case recovered
         /// States of checks, with `text` and `origin` as for `critical`.
         case warning
@@ -52,7 +52,7 @@ package struct Event: Equatable, Sendable {
             }
         }
 
-        /// Whether exchange version 1 and store format 1 have this kind.
+        /// Whether protocol version 1 and store format 1 have this kind.
         package var isInVersion1: Bool { rawValue <= Kind.refused.rawValue }
     }
 
@@ -68,11 +68,11 @@ package struct Event: Equatable, Sendable {
     /// By the clock of the node that remembers the event.
     package var time: WallTime
     /// The node that the client has asked, as host:port; empty if that is not known. For an
-    /// eviction: the node that heard the last renewal. Only that node itself knows it.
+    /// eviction: the node that got the last renewal. Only that node itself knows it.
     package var origin: [UInt8]
     /// At first known only at the node that the client has asked.
     package var author: ClientIdentity
-    /// How long before the event the client was last heard of. Only for evictions.
+    /// How long before the event the last heartbeat came. Only for evictions.
     package var age: TimeSpan
     /// The reason of a drain or of a refusal, or what has changed.
     package var text: [UInt8]
@@ -171,7 +171,7 @@ package struct EventReport: Sendable {
 
     package struct Row: Sendable {
         package var instance: Instance
-        /// How long ago the client was last heard of.
+        /// The age of the last heartbeat.
         package var age: TimeSpan
         /// Whether the client should have renewed by now.
         package var isOverdue: Bool

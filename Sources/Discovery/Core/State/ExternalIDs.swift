@@ -29,7 +29,7 @@ package struct ExternalIDs {
         address == machine ? machine : "\(address)\n\(machine)"
     }
 
-    /// The machine that the register came from.
+    /// The machine that the registration came from.
     var machine: ArraySlice<UInt8>? { hosts.last }
     /// Whether the instance has registered from its own address, and so needs no proxy.
     var isDirect: Bool { hosts.count < 2 }

@@ -1,4 +1,4 @@
-/// The state of an instance, with the evidence.
+/// The state of an instance, with the reason.
 package struct Health: Equatable, Sendable {
     /// The raw values are on the wire.
     package enum State: UInt8, Comparable, Sendable {
@@ -81,8 +81,8 @@ extension [CheckResult] {
     var worst: CheckResult? { self.max { $0.state < $1.state } }
 }
 
-/// Silence that keeps an instance out, in a record. Only a node that has not listed the
-/// instance takes it over, and asks the witnesses at once.
+/// A time-out that keeps an instance out, in a record. Only a node that has not listed the instance
+/// takes it over, and asks for indirect checks at once.
 package struct TimeoutReport: Equatable, Sendable {
     package var health: Health
     package var check: Int

@@ -1,6 +1,6 @@
 /// What a node finds of one check. The raw values are on the wire.
 ///
-/// The greatest finding of several nodes counts. So silence counts only if nobody has an answer,
+/// The greatest status of several nodes counts. So a time-out counts only if nobody has an answer,
 /// or may still get one.
 package enum CheckStatus: UInt8, Comparable, Sendable {
     /// The node cannot make the check.
@@ -22,12 +22,12 @@ package struct IndirectCheckRequest: Equatable, Sendable {
     package var key: InstanceKey
     /// A hash of the checks that are meant.
     package var signature: UInt64
-    /// How long ago a run may have begun to count as recent. Nil: no testimony is
-    /// wanted.
+    /// How long ago a run may have begun to count as recent. Nil: no response is wanted.
     package var ageMax: TimeSpan?
-    /// Whether the instance is silent to the sender, so that the receiver should inquire too.
+    /// Whether the instance times out at the sender, so that the receiver should ask for indirect
+    /// checks too.
     package var isSuspected = false
-    /// Whether the sender would testify differently than before.
+    /// Whether the sender would respond differently than before.
     package var hasNews = false
 
     var sizeEstimate: Int { key.packed.count + 32 }
@@ -40,13 +40,13 @@ package struct IndirectCheckRequest: Equatable, Sendable {
 
 /// The response to an `IndirectCheckRequest`.
 package struct IndirectCheckResponse: Equatable, Sendable {
-    /// The position of the inquiry in its message.
+    /// The position of the request in its message.
     package var request: UInt32 = 0
     /// One for each check; none if the node has no instance with these checks.
     package var statuses: [CheckStatus]
-    /// Whether the findings of all probes come from recent runs.
+    /// Whether the statuses of all probes come from recent runs.
     package var isRecent: Bool
-    /// What the first silent check has run into.
+    /// What the first check with a time-out has run into.
     package var reason: Reason
     /// For how long time-outs have kept the instance out at the node.
     package var outFor: TimeSpan?

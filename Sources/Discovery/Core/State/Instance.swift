@@ -41,7 +41,8 @@ package final class Instance: Sendable {
     /// What readers get: `content`, with the annotations of its conditions.
     package let shown: InstanceContent
     private let details: Details?
-    /// The status in its record: that of the client, or 2 while orders keep the instance out.
+    /// The status in its record: that of the client, or 2 while operator actions keep the instance
+    /// out.
     package let ownStatus: InstanceStatus
     /// The status of `availability`, which consumers see.
     package let status: InstanceStatus
@@ -57,8 +58,8 @@ package final class Instance: Sendable {
     /// Grows with every write. Clients know it as `dirty_timestamp`. The version
     /// of the program is in `content`.
     package let version: RecordVersion
-    /// A hash of all that consumers see, but for the text of evidence: two nodes may have seen the
-    /// same crash.
+    /// A hash of all that consumers see, but for the text of a failure's reason: two nodes may have
+    /// seen the same crash.
     let contentHash: UInt64
 
     init(_ draft: Draft) {
@@ -125,7 +126,7 @@ package final class Instance: Sendable {
     package var isDrained: Bool { details?.conditions.isDrained == true }
     package var exclusion: InstanceKey? { details?.conditions.exclusion }
     package var shapedWeight: ShapedWeight? { details?.conditions.weight }
-    /// Whether a record beside the instance keeps it out, which Go nodes know nothing of.
+    /// Whether a record beside the instance keeps it out, which bilibili nodes know nothing of.
     var isWithdrawn: Bool { isDrained || exclusion != nil }
     package var isSuperseded: Bool { details?.conditions.isSuperseded == true }
     /// Whether the instance is unlisted, for whatever reason.

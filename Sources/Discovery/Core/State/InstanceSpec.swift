@@ -7,7 +7,8 @@ package enum InstanceStatus: UInt8, Sendable {
     package var mask: UInt8 { rawValue }
 }
 
-/// What a client has said of its instance, and the orders that travel with that, parsed once.
+/// What a client has said of its instance, and the operator actions that travel with it, parsed
+/// once.
 struct InstanceSpec {
     /// Indirect, so that the spec of a plain instance is cheap to copy.
     private enum Declared {

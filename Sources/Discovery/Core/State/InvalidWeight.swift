@@ -2,7 +2,7 @@ extension InstanceContent {
     private static let weightKey = Array("weight".utf8)
 
     /// The text of a weight that clients will replace by `Balancing.weightUsual`; nil if the weight
-    /// is valid, empty or missing. Allocates nothing then, because every register comes here.
+    /// is valid, empty or missing. Allocates nothing then, because every registration comes here.
     package var invalidWeight: [UInt8]? {
         let span = packed.span
         var reader = self.reader

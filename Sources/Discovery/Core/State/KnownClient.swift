@@ -22,7 +22,7 @@ package struct KnownClient: Equatable, Sendable {
 
     package let name: String
     package let api: API
-    /// Whether the client spares the instances that are out of traffic.
+    /// Whether the client sends no requests to the instances that are out of traffic.
     package var status = Support.yes
     package let weights: Support
     /// What the client takes for a missing weight; nil if it gets a weight for every instance, or

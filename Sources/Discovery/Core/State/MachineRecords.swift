@@ -1,7 +1,7 @@
 /// What holds for all services of a machine: its description, its checks and its maintenance.
 ///
 /// Each of these is a *machine record*: an instance of the app `discovery.machines`, with the
-/// machine as the host of its `ExternalIDs`. So it is checked, replicated, stored and cancelled
+/// machine as the host of its `ExternalIDs`. So it is checked, replicated, stored and deregistered
 /// like any instance, and two writes about one machine never overwrite each other. A record applies
 /// to the instances of its env and zone that have the machine among their hosts.
 package struct MachineRecords: Equatable, Sendable {

@@ -41,10 +41,10 @@ package struct NodeSettings: Sendable, Equatable {
     package var waitersMax = Int.max
     /// Zones that one application may be in. Each write and read looks through them.
     static let zonesPerAppMax = 100
-    /// How many bytes of keys and values a `set` may leave in the metadata of one instance. For a
-    /// register, `DiscoveryWire` checks the metadata when it reads the request.
+    /// How many bytes of keys and values an update may leave in the metadata of one instance. For a
+    /// registration, `DiscoveryWire` checks the metadata when it reads the request.
     package var metadataBytesMax = 60_000
-    /// How many entries the metadata of one instance may have. A `set` unpacks and sorts the
+    /// How many entries the metadata of one instance may have. An update unpacks and sorts the
     /// entries of up to a thousand instances.
     package static let metadataEntriesMax = 512
 

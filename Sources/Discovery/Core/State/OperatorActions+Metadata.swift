@@ -1,6 +1,7 @@
-/// How orders stand in a record: as metadata, and as status 2 while they keep the instance out.
+/// How operator actions stand in a record: as metadata, and as status 2 while they keep the
+/// instance out.
 ///
-/// Release 1.1 stores them so, and an order given at either release therefore holds at both. This
+/// Release 1.1 stores them so, and an action given at either release therefore holds at both. This
 /// file alone makes and reads that form.
 extension OperatorActions.Kind {
     fileprivate var key: String {
@@ -10,12 +11,12 @@ extension OperatorActions.Kind {
         }
     }
 
-    /// The metadata by which a client's write gives an order. `value`: nil ends it.
+    /// The metadata by which a client's write gives an operator action. `value`: nil ends it.
     package func entry(_ value: [UInt8]?) -> InstanceContent.Entry {
         .init(key: Array(key.utf8), value: value ?? [])
     }
 
-    /// Nil for an entry that is no order.
+    /// Nil for an entry that is no operator action.
     init?(_ entry: InstanceContent.Entry) {
         guard let kind = Self.allCases.first(where: { entry.key.elementsEqual($0.key.utf8) })
         else { return nil }
@@ -80,10 +81,10 @@ extension Record.State {
         content.hasReservedKey ? OperatorActions(content, actionVersions) : OperatorActions()
     }
 
-    /// The status without the effect of orders.
+    /// The status without the effect of operator actions.
     var clientStatus: InstanceStatus { actions.clientStatus(of: status) }
 
-    /// Returns false, and changes nothing, if the metadata has no room for the orders.
+    /// Returns false, and changes nothing, if the metadata has no room for the actions.
     mutating func setActions(
         _ log: ActionLog, clientStatus: InstanceStatus, _ settings: NodeSettings
     )

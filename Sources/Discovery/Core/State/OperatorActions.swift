@@ -1,5 +1,5 @@
-/// What operators have ordered for an instance, besides a drain. Orders end with a cancel, and with
-/// a later order of their kind, but with no other write.
+/// The operator actions in force for an instance, besides a drain. They end with a deregistration,
+/// and with a later action of their kind, but with no other write.
 package struct OperatorActions: Equatable, Sendable {
     package enum Kind: CaseIterable, Sendable { case maintenance, override }
 
@@ -7,7 +7,8 @@ package struct OperatorActions: Equatable, Sendable {
     package var maintenance: [UInt8]?
     /// The name of the status that takes the place of the client's.
     package var override: [UInt8]?
-    /// Whether the client itself has set status 2, which an order that keeps it out would hide.
+    /// Whether the client itself has set status 2, which an action that keeps the instance out
+    /// would hide.
     var isClientWaiting = false
 
     package init() {}
@@ -21,10 +22,11 @@ package struct OperatorActions: Equatable, Sendable {
     var keepOut: Bool { maintenance != nil || isOverriddenOut }
 }
 
-/// When each kind of order was last given or ended, as a version; 0 if never.
+/// When each kind of action was last given or ended, as a version; 0 if never.
 ///
-/// A record holds the whole instance, so the newer of two may have missed an order. With these
-/// versions the order is kept all the same. They are in no digest, and earlier releases drop them.
+/// A record holds the whole instance, so the newer of two may have missed an operator action. With
+/// these versions the action is kept all the same. They are in no digest, and earlier releases drop
+/// them.
 package struct ActionVersions: Equatable, Sendable {
     package var maintenance: RecordVersion
     package var override: RecordVersion
@@ -49,7 +51,7 @@ package struct ActionVersions: Equatable, Sendable {
     }
 }
 
-/// The last order of each kind, with its version. The later one wins, kind by kind.
+/// The last action of each kind, with its version. The later action wins, kind by kind.
 struct ActionLog: Equatable {
     private(set) var actions = OperatorActions()
     private(set) var versions = ActionVersions()
@@ -60,11 +62,11 @@ struct ActionLog: Equatable {
         (self.actions, self.versions) = (actions, versions)
     }
 
-    /// What a cancel in this version leaves.
+    /// What a deregistration in this version leaves.
     init(cancelled version: RecordVersion) { versions = ActionVersions(all: version) }
 
-    /// The orders of a record. One without their versions has come through a node that keeps none:
-    /// whatever differs from `known` was then ordered with it.
+    /// The actions of a record. A record without their versions has come through a node that keeps
+    /// none: whatever differs from `known` was then given with the record.
     init(_ state: Record.State, version: RecordVersion, known: ActionLog) {
         actions = state.actions
         versions = state.actionVersions ?? known.versions
@@ -76,12 +78,12 @@ struct ActionLog: Equatable {
 
     var isEmpty: Bool { actions.isEmpty && versions.isEmpty }
 
-    /// `value`: nil ends the order.
+    /// `value`: nil ends the action.
     mutating func give(_ kind: OperatorActions.Kind, _ value: [UInt8]?, version: RecordVersion) {
         (actions[kind], versions[kind]) = (value, version)
     }
 
-    /// Takes the later orders of `other`. Returns whether that has changed what is ordered.
+    /// Takes the later actions of `other`. Returns whether that has changed the actions in force.
     @discardableResult
     mutating func merge(_ other: ActionLog) -> Bool {
         var isChanged = false

@@ -38,7 +38,7 @@ package struct Reason: Equatable, Sendable {
         return .check(ttl, "of \(length) has run out")
     }
 
-    /// For a check that is silent besides the one that witnesses have described.
+    /// For a check that times out besides the check that the indirect checks have described.
     static func timedOut(_ check: Check) -> Reason {
         check.kind == .ttl ? .expired(check) : .check(check, "does not answer")
     }

@@ -1,5 +1,5 @@
-/// What a node knows of one key: the instance itself, or that it was cancelled, or that it was
-/// evicted; or the drain of an instance, or a verdict on it; or a traffic rule.
+/// What a node knows of one key: the instance itself, or that it was deregistered, or that it was
+/// evicted; or the drain of an instance, or its crash report; or a traffic rule.
 ///
 /// Records may arrive late, twice and in any order: `Node+Merge.swift` says why nodes converge.
 package struct Record: Equatable, Sendable {
@@ -11,7 +11,7 @@ package struct Record: Equatable, Sendable {
         /// The instance did not renew for a whole lease, as far as the sender knows.
         case evicted
         /// The key is an `InstanceKey.health`, the version that of the instance, and the origin the
-        /// node that has the evidence.
+        /// node that has seen the crash.
         case critical(reason: Reason)
         /// The key is that of its `OperatorRule.Subject`.
         indirect case rule(OperatorRule)
@@ -26,13 +26,13 @@ package struct Record: Equatable, Sendable {
         package var upSince: WallTime
         /// As in `Instance`. In no digest; nil in a client's write, and from releases before 1.3.
         package var servingSince: WallTime?
-        /// What Go nodes are told of a drained instance, with status 2. They are not told so of the
-        /// last one that takes traffic: their clients would ask for the empty list without a pause.
-        /// Nodes of this project are sent the drain itself.
+        /// What bilibili nodes are told of a drained instance, with status 2. They are not told so
+        /// of the last one that takes traffic: their clients would ask for the empty list without a
+        /// pause. Nodes of this project are sent the drain itself.
         package var drainedContent: InstanceContent?
-        /// For an instance with checks: where its register came from (see `Source`), and the
-        /// last result. Both are in no digest of an instance, and older nodes drop
-        /// them. The source is no metadata, so that no client can name one.
+        /// For an instance with checks: where its registration came from (see `Source`), and the
+        /// last result. Both are in no digest of an instance, and older nodes drop them. The source
+        /// is no metadata, so that no client can name one.
         package var source: [UInt8] = []
         package var health: Health?
         /// How long ago `health` was first reported.
@@ -46,8 +46,8 @@ package struct Record: Equatable, Sendable {
         /// For an instance whose TTL checks are renewed one by one: how long ago each check was.
         /// `Record.age` is then the age of the last heartbeat for all of them.
         package var heartbeatAges: [TimeSpan] = []
-        /// How long ago this node started or resumed, for an instance with a drain. Go nodes are
-        /// told of the drain meanwhile, although the client may not have been heard yet.
+        /// How long ago this node started or resumed, for an instance with a drain. bilibili nodes
+        /// are told of the drain meanwhile, although the client may not have sent a heartbeat yet.
         package var listeningFor: TimeSpan?
         /// With `drainedContent`: how long ago its drain or evacuation began.
         package var withdrawnFor: TimeSpan?
@@ -72,18 +72,18 @@ package struct Record: Equatable, Sendable {
     }
 
     package var key: InstanceKey
-    /// The instance's `dirty_timestamp`, or the version of its cancel.
+    /// The instance's `dirty_timestamp`, or the version of its deregistration.
     package var version: RecordVersion
     package var kind: Kind
     /// host:port of the node whose client made this version; empty if that is not known.
     package var origin: [UInt8]
-    /// How long ago the client was last heard of: the last renewal of an instance, or
-    /// the cancel, or the beginning of a drain, or the verdict. A duration, because the clocks of
-    /// two nodes differ. Negative if a Go node cannot tell, because its clock was set back.
+    /// The age of the last renewal of an instance, of the deregistration, of the beginning of a
+    /// drain, or of the crash report. A duration, because the clocks of two nodes differ. Negative
+    /// if a bilibili node cannot tell, because its clock was set back.
     package var age: TimeSpan
     /// The `age` of a write that is no sign of life: any heartbeat is later.
     package static let noHeartbeat = TimeSpan.day
-    /// Whether this is the cancel of a permanent instance, which is remembered for longer.
+    /// Whether this is the deregistration of a permanent instance, which is remembered for longer.
     package var isLasting = false
     /// For a drain or a traffic rule: whether `age` is only an estimate; see `Beginning`.
     package var isAgeEstimated = false
@@ -118,13 +118,14 @@ package struct Record: Equatable, Sendable {
         return state
     }
 
-    /// How long ago the client was heard at all, for nodes that know one heartbeat.
+    /// The age of the last heartbeat of any kind, for nodes that know only one kind.
     package var leastAge: TimeSpan {
         guard case .instance(let state) = kind else { return age }
         return state.heartbeatAges.reduce(age, min)
     }
 
-    /// The version of the register that the record rests on. A cancel since then outweighs a `set`.
+    /// The version of the registration that the record rests on. A deregistration since then
+    /// outweighs an update.
     var registerVersion: RecordVersion {
         min(version, state?.amendment?.registerVersion ?? version)
     }

@@ -1,7 +1,7 @@
-/// Where the register of an instance came from.
+/// Where the registration of an instance came from.
 ///
 /// In a record it is the 16 bytes of an IPv6 address. A loopback or link-local address means
-/// something only at the node that took the register, so host:port of that node follows it.
+/// something only at the node that took the registration, so host:port of that node follows it.
 struct Source: Equatable {
     let bytes: [UInt8]
 

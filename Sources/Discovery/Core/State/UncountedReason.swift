@@ -1,4 +1,4 @@
-/// Why the silence of an instance says nothing of the network.
+/// Why an instance's lack of heartbeats says nothing of the network.
 package enum UncountedReason: Sendable {
     /// Its port was open, and refuses connections now.
     case crashed

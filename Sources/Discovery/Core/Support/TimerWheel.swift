@@ -2,7 +2,7 @@
 /// same however many slots are waiting.
 ///
 /// A slot is due at the first whole tick at or after its time, never before. If the time lies
-/// beyond the horizon, the slot is due at the horizon: the owner checks whether the time has come,
+/// beyond the horizon, the slot is due at the horizon: the caller checks whether the time has come,
 /// and schedules the slot again.
 struct TimerWheel {
     private static let none = UInt32.max

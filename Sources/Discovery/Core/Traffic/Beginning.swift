@@ -21,7 +21,7 @@ struct Beginning {
         isEstimate ? ByteHash.join(record.digest, 1) : record.digest
     }
 
-    /// What a second copy of the record makes of this beginning; nil if it tells nothing new.
+    /// What a second arrival of the record makes of this beginning; nil if it tells nothing new.
     func settled(by other: Beginning) -> Beginning? {
         guard isEstimate, !other.isEstimate else { return nil }
         let isNear = (other.instant - instant).magnitude < Self.tolerance

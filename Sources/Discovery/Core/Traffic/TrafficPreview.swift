@@ -75,7 +75,7 @@ struct TrafficPreview {
     let permit: (any Sendable)?
     let arrived: Instant
     var request: TrafficRequest
-    /// Whether a peer has not answered the `UpdateSurvey`.
+    /// Whether a peer has not answered the `Survey` for the update of a split.
     var hasUnreachablePeer = false
     private(set) var effect = TrafficEffect()
     /// The zones in which the machine has instances; nil once that is settled.

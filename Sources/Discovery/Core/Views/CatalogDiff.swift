@@ -50,7 +50,7 @@ package struct CatalogDiff {
         apps.sort { $0.key.precedes(before: $1.key) }
     }
 
-    /// In the order of `InstanceKey.isListed`.
+    /// In the order of `InstanceKey.precedes`.
     package var changes: some Sequence<Change> { apps.lazy.flatMap(\.changes) }
 
     private static func unequal(_ old: [CatalogView.App], _ new: [CatalogView.App])

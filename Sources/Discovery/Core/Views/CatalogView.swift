@@ -67,7 +67,7 @@ package final class CatalogView: Sendable {
 }
 
 extension AppKey {
-    /// The order of `InstanceKey.isListed`: by appid, then by env.
+    /// The order of `InstanceKey.precedes`: by appid, then by env.
     package func precedes(before other: AppKey) -> Bool {
         let (left, right) = (packed.span, other.packed.span)
         let (one, two) = (left.extracting(appid.range), right.extracting(other.appid.range))

@@ -35,7 +35,7 @@ package struct LatestTimestamp {
     }
 
     /// Whether two timestamps name different contents. Two contents share a hash once in a million
-    /// times: then a waiting client hears of the change at its deadline.
+    /// times: then a waiting client learns of the change at its deadline.
     package static func differ(_ one: Int64, _ other: Int64) -> Bool {
         (one ^ other) & hashMask != 0
     }

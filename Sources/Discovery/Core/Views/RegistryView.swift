@@ -10,7 +10,8 @@ package final class RegistryView: Sendable {
         }
     }
 
-    /// In no particular order. An instance that registered anew during the copy may be there twice.
+    /// In no particular order. An instance that registered anew while the snapshot was made may be
+    /// there twice.
     package let rows: [Row]
     /// Registered, but in no list for consumers.
     package let unlisted: [Row]

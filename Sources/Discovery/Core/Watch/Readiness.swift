@@ -14,9 +14,9 @@ struct Readiness {
 
     /// Until when consumers' reads are refused after the start; nil once that is over.
     private var protectedUntil: Instant?
-    /// When an unfinished copy of the registry counts as stalled. Until then no timer ends.
+    /// When an unfinished transfer of the registry counts as stalled. Until then no timer ends.
     private var transferDeadline: Instant?
-    /// Until a peer has sent everything, because a stalled copy may go on at any time.
+    /// Until a peer has sent everything, because a stalled transfer may go on at any time.
     private var hasBegunTransfer = false
     /// Whether the store had nearly everything that the node held before its start.
     private(set) var hasRestoredAll = false
@@ -72,7 +72,7 @@ struct Readiness {
         isProtected || !withholdsEmpty(at: now.addingSaturated(Self.backfillLead))
     }
 
-    /// Whether a client may hear that its list has become empty.
+    /// Whether a client may be told that its list has become empty.
     @inline(__always)
     func mayTakeListAway(_ latest: Int64, from waiter: Waiter, at now: Instant) -> Bool {
         isComplete(at: now) && !withholdsEmpty(from: waiter, at: now) || knowsList(latest)
@@ -91,8 +91,8 @@ struct Readiness {
         latest <= 0 || (isComplete(at: now) && !withholdsEmpty(at: now)) || knowsList(latest)
     }
 
-    /// Whether a held wait may hear that its last instance has gone. A client with this node's own
-    /// list always may: all that it could keep has been removed here.
+    /// Whether a held wait may be told that its last instance has gone. A client with this node's
+    /// own list always may: all that it could keep has been removed here.
     @inline(__always)
     func mayReportEmptying(to latest: Int64, parkedAt latestHere: Int64, at now: Instant) -> Bool {
         !withholdsEmpty(at: now) || !LatestTimestamp.differ(latest, latestHere)
@@ -116,7 +116,8 @@ struct Readiness {
         if all { protectedUntil = nil }
     }
 
-    /// Called as a copy goes on, and with nil at its end. A node that had everything stays ready.
+    /// Called as a transfer goes on, and with nil at its end. A node that had everything stays
+    /// ready.
     mutating func noteTransfer(until deadline: Instant?, at now: Instant) {
         guard hasBegunTransfer || isProtected || !holdsAll(at: now) else { return }
         (transferDeadline, hasBegunTransfer) = (deadline, hasBegunTransfer || deadline != nil)

@@ -1,8 +1,9 @@
 /// Makes the snapshot of all instances. Each step copies some thousand instances, and renewals are
 /// served in between. Each app is copied as it was at one moment, so no rule shows in part.
 ///
-/// A request that arrives while a copy is being made waits for the next one. So a response holds
-/// every write that was acknowledged before the request arrived, and many cost as much as one.
+/// A request that arrives while a snapshot is being made waits for the next snapshot. So a response
+/// holds every write that was acknowledged before the request arrived, and many cost as much as
+/// one.
 struct RegistryViewBuilder {
     struct Request {
         let id: RequestID
@@ -17,7 +18,7 @@ struct RegistryViewBuilder {
     /// Copying this many takes less than a millisecond.
     private static let rowsPerStepMax = 8_192
 
-    /// Requests that wait for the next copy, and for the present one.
+    /// Requests that wait for the next snapshot, and for the present snapshot.
     private var waiting: [Request] = []
     private var served: [Request] = []
     private var rows: [RegistryView.Row] = []
@@ -25,9 +26,9 @@ struct RegistryViewBuilder {
     /// The first app whose copy has not begun, and what is left of the app before it.
     private var nextApp = 0
     private var blocks: [[ZoneGroup.Member]] = []
-    /// Counts the copies. It begins with the time, so that it grows when a node starts over.
+    /// Counts the snapshots. It begins with the time, so that it grows when a node starts over.
     private var number: Int
-    /// Until when operators alone begin no copy. Browsers ask all the time.
+    /// Until when operators alone begin no snapshot. Browsers ask all the time.
     private var pausedUntil = Instant.min
 
     init(at now: Instant) { number = Int(now.nanoseconds) }

@@ -97,7 +97,7 @@ struct Watchers<Topic: SlabIndex> {
     /// How many subscriptions there are: one for each topic that a poll waits for.
     var subscriptionCount: Int { subscriptions.count - vacantSubscriptions.count }
 
-    /// How many hidden apps the waiters keep.
+    /// How many denied apps the waiters keep.
     private(set) var deniedCount = 0
 
     /// When something is due: a deadline, or a delayed wake-up. `.min` if work is left over.

@@ -96,7 +96,7 @@ extension Watches {
         }
     }
 
-    /// Aging drops the history a minute or two after the last poll with a cursor.
+    /// Aging drops the delta log a minute or two after the last poll with a cursor.
     private mutating func keepDeltaLog(
         of app: AppIndex, _ registry: inout Registry, at now: Instant
     ) {

@@ -194,8 +194,8 @@ extension Watches {
         let view = view(
             of: subscription.topic, for: waiter, latest: 0, base: 0,
             isNodesApp: subscription.isNodesApp, &registry, at: now)
-        let isDoubtful =
+        let isUncertain =
             view.instanceCount == 0 && LatestTimestamp.differ(view.latest, subscription.latest)
-        return isDoubtful ? .notReady : .apps([view])
+        return isUncertain ? .notReady : .apps([view])
     }
 }

@@ -1,4 +1,4 @@
-/// Serves all reads of the registry: fetches, long polls, catalogs and copies of everything.
+/// Serves all reads of the registry: fetches, long polls, catalogs and snapshots of everything.
 ///
 /// The registry is passed `inout` because reading fills its caches of views, and because an app
 /// exists there while a poll waits for it. No instance is changed here.
@@ -144,7 +144,7 @@ struct Watches {
         catalogs.dropViews()
     }
 
-    /// For new evidence or times, which wake nobody, but which the next reader has to get.
+    /// For new reasons or times, which wake nobody, but which the next reader has to get.
     mutating func dropCatalog(of app: AppIndex) { catalogs.dropViews(of: app) }
 
     mutating func view(
@@ -203,7 +203,7 @@ struct Watches {
         }
     }
 
-    /// The response comes with the next copy of everything.
+    /// The response comes with the next snapshot of everything.
     mutating func respond(
         to id: RequestID, permit: (any Sendable)?,
         with outcome: @escaping @Sendable (RegistryView) -> Outcome
