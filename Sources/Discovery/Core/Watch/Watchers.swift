@@ -125,14 +125,8 @@ struct Watchers<Topic: SlabIndex> {
 
     /// Adds a waiter. `asked` is in the order of the request, with each topic at most once.
     mutating func park(_ waiter: Waiter, _ asked: [Subscription], at now: Instant) {
-        let index: UInt32
-        if let vacant = vacantWaiters.popLast() {
-            index = vacant
-            waiters[Int(index)] = waiter
-        } else {
-            index = UInt32(waiters.count)
-            waiters.append(waiter)
-        }
+        let index = vacantWaiters.popLast() ?? UInt32(waiters.count)
+        if index == waiters.count { waiters.append(waiter) } else { waiters[Int(index)] = waiter }
         deniedCount += waiter.denied.count
         var last = noLink
         for var subscription in asked {
@@ -293,13 +287,11 @@ struct Watchers<Topic: SlabIndex> {
     // MARK: Lists
 
     private mutating func subscribe(_ subscription: Subscription) -> UInt32 {
-        let index: UInt32
-        if let vacant = vacantSubscriptions.popLast() {
-            index = vacant
-            subscriptions[Int(index)] = subscription
-        } else {
-            index = UInt32(subscriptions.count)
+        let index = vacantSubscriptions.popLast() ?? UInt32(subscriptions.count)
+        if index == subscriptions.count {
             subscriptions.append(subscription)
+        } else {
+            subscriptions[Int(index)] = subscription
         }
         let topic = Int(subscription.topic)
         while lists.count <= topic { lists.append(List()) }
