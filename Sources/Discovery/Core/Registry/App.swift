@@ -70,6 +70,10 @@ struct App {
         return nil
     }
 
+    private func zoneIndex(of key: InstanceKey) -> Int? {
+        zoneIndex(key.packed.span.extracting(key.zone.range))
+    }
+
     /// The `latest_timestamp` that a reader of `zone` (nil: all) gets.
     func latest(in zone: [UInt8]? = nil) -> Int64 {
         var content = content
@@ -153,10 +157,8 @@ struct App {
         return instances
     }
 
-    mutating func add(
-        _ slot: Slot, _ instance: Instance, zone: Span<UInt8>, in census: inout Census
-    ) {
-        let index = zoneIndex(zone) ?? insertZone(zone)
+    mutating func add(_ slot: Slot, _ instance: Instance, in census: inout Census) {
+        let index = zoneIndex(of: instance.key) ?? insertZone(of: instance.key)
         instanceCount += 1
         content ^= instance.contentHash
         zones[index].insert(instance, slot: slot)
@@ -167,8 +169,8 @@ struct App {
         census.count(instance, of: zones[index], by: 1, apps: isFirst ? 1 : 0)
     }
 
-    mutating func remove(_ instance: Instance, zone: Span<UInt8>, in census: inout Census) {
-        guard let index = zoneIndex(zone) else {
+    mutating func remove(_ instance: Instance, in census: inout Census) {
+        guard let index = zoneIndex(of: instance.key) else {
             preconditionFailure("removed an instance from a zone its application is not in")
         }
         instanceCount -= 1
@@ -178,10 +180,9 @@ struct App {
     }
 
     mutating func replace(
-        _ old: Instance, by new: Instance, zone: Span<UInt8>, isOfReview: Bool,
-        in census: inout Census
+        _ old: Instance, by new: Instance, isOfReview: Bool, in census: inout Census
     ) {
-        guard let index = zoneIndex(zone) else { return }
+        guard let index = zoneIndex(of: new.key) else { return }
         staged?[index].replace(old, by: new)
         if staged == nil || !isOfReview {
             let before = staged == nil ? old : zones[index].instance(old.key)
@@ -244,10 +245,10 @@ struct App {
         staged?.removeAll { $0.count == 0 }
     }
 
-    private mutating func insertZone(_ name: Span<UInt8>) -> Int {
-        let bytes = name.copied
-        let index = zones.firstIndex { bytes.precedes($0.name) } ?? zones.count
-        zones.insert(ZoneGroup(name: bytes), at: index)
+    private mutating func insertZone(of key: InstanceKey) -> Int {
+        let name = key.packed.copy(key.zone)
+        let index = zones.firstIndex { name.precedes($0.name) } ?? zones.count
+        zones.insert(ZoneGroup(name: name), at: index)
         zones[index].weigh(weighsZones)
         staged?.insert(zones[index], at: index)
         return index

@@ -117,14 +117,11 @@ struct Catalogs {
     }
 
     /// Takes a reference to each app, and copies no instance.
-    mutating func view(
-        _ index: CatalogIndex, of apps: PagedArray<App>, _ attach: AttachmentMaker?,
-        at now: Instant
-    )
+    mutating func view(_ index: CatalogIndex, of registry: borrowing Registry, at now: Instant)
         -> CatalogView
     {
         if let view = catalogs[Int(index)].view { return view }
-        let view = makeView(index, of: apps, attach, at: now)
+        let view = makeView(index, of: registry.apps, registry.makeAttachment, at: now)
         catalogs[Int(index)].view = view
         return view
     }
@@ -161,7 +158,7 @@ struct Catalogs {
     {
         if let view = catalogs[Int(index)].viewWithChanges { return view }
         let changes = registry.changeLog.changes(in: catalogs[Int(index)].env)
-        let view = view(index, of: registry.apps, registry.makeAttachment, at: now)
+        let view = view(index, of: registry, at: now)
             .adding(changes, attachment: registry.makeAttachment?(changes.all.count))
         catalogs[Int(index)].viewWithChanges = view
         return view

@@ -152,7 +152,7 @@ extension Watches {
     private mutating func catalog(_ index: CatalogIndex, _ registry: Registry, at now: Instant)
         -> Outcome
     {
-        .catalog(catalogs.view(index, of: registry.apps, registry.makeAttachment, at: now))
+        .catalog(catalogs.view(index, of: registry, at: now))
     }
 
     private mutating func endWait(
