@@ -130,7 +130,7 @@ struct App {
         let all = [zone] + zones.map(\.name) + schedule.rules.map(\.caller)
         return (all + callers.map { Array($0.utf8) }).contains { caller in
             let shares = schedule.rule(for: caller).map { rule in
-                zones.map { group in rule.shares.first { $0.zone == group.name }?.weight ?? 0 }
+                zones.map { rule.weight(of: $0.name) }
             }
             let own = zones.firstIndex { $0.name == caller }
             return Balancing.weights(of: weights, shares: shares, own: own).finals[index].first ?? 0

@@ -23,6 +23,9 @@ package struct ZoneSchedule: Equatable, Sendable {
             self.caller = caller
             self.shares = shares
         }
+
+        /// Zero for a zone that the rule does not name.
+        func weight(of zone: [UInt8]) -> Int64 { shares.first { $0.zone == zone }?.weight ?? 0 }
     }
 
     /// Sorted by caller, each once.

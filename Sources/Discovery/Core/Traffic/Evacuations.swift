@@ -91,3 +91,12 @@ struct Evacuations {
         AppKey.namesNodes(key) || MachineRecords.isRecord(key)
     }
 }
+
+extension Instance {
+    /// `wanted` is the machine's name as `Evacuations.hash(of:)` gives it.
+    func isOnMachine(_ wanted: UInt64) -> Bool {
+        var isFound = false
+        Evacuations.forEachMachine(of: key, content) { if $0 == wanted { isFound = true } }
+        return isFound
+    }
+}

@@ -2,12 +2,6 @@ extension InspectedApp {
     /// The first `countMax` instances that have exactly this hostname or IP address.
     package func first(_ countMax: Int, onMachine machine: [UInt8]) -> [Instance] {
         let wanted = Evacuations.hash(of: machine)
-        return first(countMax) { instance in
-            var isThere = false
-            Evacuations.forEachMachine(of: instance.key, instance.content) {
-                if $0 == wanted { isThere = true }
-            }
-            return isThere
-        }
+        return first(countMax) { $0.isOnMachine(wanted) }
     }
 }

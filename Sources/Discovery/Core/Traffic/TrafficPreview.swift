@@ -58,7 +58,7 @@ struct TrafficPreview {
         /// In thousandths.
         func shares(from caller: [UInt8]) -> [ZoneSchedule.Share] {
             let ruled = schedule?.rule(for: caller).map { rule in
-                zones.map { zone in rule.shares.first { $0.zone == zone.name }?.weight ?? 0 }
+                zones.map { rule.weight(of: $0.name) }
             }
             let finals = Balancing.weights(
                 of: zones.map { [$0.weight] }, shares: ruled,
@@ -106,12 +106,7 @@ struct TrafficPreview {
         defer { machineZones = found }
         return walk(registry) { _, app in
             for zone in app.zones where !found.contains(zone.name) {
-                var isThere = false
-                for member in zone.members where !isThere {
-                    Evacuations.forEachMachine(of: member.instance.key, member.instance.content) {
-                        if $0 == wanted { isThere = true }
-                    }
-                }
+                let isThere = zone.members.contains { $0.instance.isOnMachine(wanted) }
                 if isThere { found.insert(zone.name) }
             }
             return true

@@ -51,10 +51,7 @@ extension AppView {
     {
         let (basis, finals) = Balancing.weights(
             of: weights,
-            shares: schedule?.rule(for: zone).map { rule in
-                zones.map { group in
-                    rule.shares.first { $0.zone == group.name }?.weight ?? 0
-                }
+            shares: schedule?.rule(for: zone).map { rule in zones.map { rule.weight(of: $0.name) }
             },
             own: zones.firstIndex { $0.name == zone })
         guard isReduced, basis == .schedule, finals.joined().reduce(0, +) > 10_000 else {
