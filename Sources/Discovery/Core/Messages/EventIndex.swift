@@ -67,7 +67,7 @@ struct EventIndex {
     private static func hash(of event: Event) -> UInt64 {
         let identity = event.identity
         return ByteHash.join(
-            ByteHash.common.wide(identity.key.packed.span) &+ UInt64(identity.kind.rawValue),
+            identity.key.digest &+ UInt64(identity.kind.rawValue),
             UInt64(bitPattern: identity.version.rawValue))
     }
 }

@@ -141,8 +141,7 @@ struct App {
     /// Whether the application has an instance in `zone` (nil: in any zone), whatever its status.
     func isPresent(in zone: [UInt8]?) -> Bool {
         guard let zone else { return instanceCount > 0 }
-        guard let index = zones.firstIndex(where: { $0.name == zone }) else { return false }
-        return zones[index].count > 0
+        return zones.contains { $0.name == zone && $0.count > 0 }
     }
 
     /// The instances at these positions, if they are counted through all zones.

@@ -9,8 +9,7 @@ extension Registry {
 
     /// The instance with this hostname, in whatever zone.
     func slots(of hostname: [UInt8], in key: AppKey) -> [Slot] {
-        guard let app = findApp(key.packed.span) else { return [] }
-        let keys = apps[Int(app)].zones.compactMap {
+        let keys = groups(of: key).compactMap {
             InstanceKey(key, zone: $0.name, hostname: hostname)
         }
         return newest(of: keys.compactMap { find($0) })

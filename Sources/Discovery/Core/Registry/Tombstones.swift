@@ -84,11 +84,11 @@ struct Tombstones {
 
     /// The tombstone as a record of that kind; nil if there is none.
     func record(of key: InstanceKey, _ kind: Record.Kind, at now: Instant) -> Record? {
-        version(of: key, at: now).map {
-            var record = Record(key: key, version: $0, kind: kind, age: age(of: key, at: now))
-            record.isLasting = find(key).map { self[$0].isLasting } == true
-            return record
-        }
+        guard let slot = find(key), self[slot].isInForce(at: now) else { return nil }
+        var record = Record(key: key, version: self[slot].version, kind: kind)
+        record.age = age(of: key, at: now)
+        record.isLasting = self[slot].isLasting
+        return record
     }
 
     func lastRecord(of key: InstanceKey, at now: Instant) -> Record? {

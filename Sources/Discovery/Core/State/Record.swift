@@ -151,9 +151,7 @@ extension Record {
         let content: UInt64
         switch kind {
         case .instance(let state): content = Instance.hash(key, state.content, state.status)
-        case .rule(let rule):
-            content = ByteHash.join(
-                ByteHash.common.wide(key.packed.span), rule.digest(isDrain: key.isDrain))
+        case .rule(let rule): content = ByteHash.join(key.digest, rule.digest(isDrain: key.isDrain))
         case .cancelled, .evicted, .critical: return 0
         }
         return ByteHash.join(content, UInt64(bitPattern: version.rawValue))

@@ -83,15 +83,11 @@ package struct ZoneSchedule: Equatable, Sendable {
     private static func last<Element>(
         of elements: [Element], by name: KeyPath<Element, [UInt8]>
     ) -> [Element] {
-        var order = elements.indices.sorted { left, right in
-            let (one, other) = (elements[left][keyPath: name], elements[right][keyPath: name])
-            return one == other ? left > right : one.precedes(other)
+        // The sort is stable, so of the elements with one name, the last comes last.
+        let sorted = elements.sorted { $0[keyPath: name].precedes($1[keyPath: name]) }
+        return sorted.indices.compactMap { index in
+            let next = sorted.dropFirst(index + 1).first
+            return next?[keyPath: name] == sorted[index][keyPath: name] ? nil : sorted[index]
         }
-        var kept: [UInt8]?
-        order.removeAll { index in
-            defer { kept = elements[index][keyPath: name] }
-            return elements[index][keyPath: name] == kept
-        }
-        return order.map { elements[$0] }
     }
 }

@@ -12,14 +12,9 @@ struct KeyTable {
         static let vacant = Place(hash: 0, slot: 0)
     }
 
-    private var places: [Place]
-    private var mask: Int
+    private var places = [Place](repeating: .vacant, count: 16)
+    private var mask = 15
     private(set) var count = 0
-
-    init() {
-        places = Array(repeating: .vacant, count: 16)
-        mask = 15
-    }
 
     func find(_ hash: UInt32, where isMatch: (UInt32) -> Bool) -> UInt32? {
         var index = Int(hash) & mask

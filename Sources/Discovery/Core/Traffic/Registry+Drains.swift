@@ -24,8 +24,7 @@ extension Registry {
         var keys = traffic.rules.drainedInstances(of: appKey).filter {
             $0.packed[$0.hostname.range].elementsEqual(request.hostname)
         }
-        guard let app = findApp(appKey.packed.span) else { return keys }
-        for zone in apps[Int(app)].zones {
+        for zone in groups(of: appKey) {
             guard let key = InstanceKey(appKey, zone: zone.name, hostname: request.hostname),
                 find(key) != nil, !keys.contains(key)
             else { continue }

@@ -62,8 +62,8 @@ extension Registry {
                 invalid: "the app is split by \(present.key.name), not by \(key.name): replace the "
                     + "split with split set")
         }
-        let zones = findApp(app.packed.span).map { apps[Int($0)].zones } ?? []
-        let values = zones.lazy.flatMap(\.members).map { present.value(of: $0.instance.content) }
+        let members = groups(of: app).lazy.flatMap(\.members)
+        let values = members.map { present.value(of: $0.instance.content) }
         do {
             return try present.updated(with: changes, values: Set(values))
         } catch {

@@ -108,14 +108,11 @@ extension Watches {
         _ polledApps: [PolledApp], _ waiter: Waiter, _ options: Query.Wait.Options,
         _ batch: borrowing Batch, _ registry: inout Registry, at now: Instant
     ) -> Outcome? {
-        var (hasChange, hasInstance) = (false, false)
-        for polled in polledApps {
-            if !polled.isHeldBack, isChanged(polled, waiter, options, registry, at: now) {
-                hasChange = true
-            }
-            if let app = polled.app, registry.apps[Int(app)].instanceCount > 0 {
-                hasInstance = true
-            }
+        let hasChange = polledApps.contains {
+            !$0.isHeldBack && isChanged($0, waiter, options, registry, at: now)
+        }
+        let hasInstance = polledApps.contains { polled in
+            polled.app.map { registry.apps[Int($0)].instanceCount > 0 } ?? false
         }
         var missing: [MissingApp] = []
         let withholds =
