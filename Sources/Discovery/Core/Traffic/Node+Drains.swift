@@ -78,9 +78,8 @@ extension Node {
         -> Bool
     {
         var record = record
-        (record.version, record.kind) = (
-            record.version.advanced(by: versionChange), .rule(drain)
-        )
+        record.version = record.version.advanced(by: versionChange)
+        record.kind = .rule(drain)
         let merged = mergeRule(record, drain, in: &step)
         if case .taken = merged { cluster.replicate([record.key], at: step.now) }
         if case .refused = merged { return false }

@@ -97,7 +97,7 @@ extension Node {
             found.formUnion(preview.machineZones ?? [])
         }
         let isForced = preview.request.isForced
-        let zone = try Registry.zone(of: host, given: given, found: found, isForced: isForced).get()
+        let zone = try Registry.zone(of: host, given: given, found: found, isForced: isForced)
         preview.settle(.machine(host, zone: zone))
         return true
     }
@@ -124,10 +124,9 @@ extension Node {
         {
             throw TrafficRejection(outcome: .notFound())
         }
-        guard let outcome = registry.rejection(of: request, nodeZones: cluster.zones) else {
-            return
+        if let outcome = registry.rejection(of: request, nodeZones: cluster.zones) {
+            throw TrafficRejection(outcome: outcome)
         }
-        throw TrafficRejection(outcome: outcome)
     }
 
     private mutating func record(of request: TrafficRequest, in step: borrowing Step) -> Record {

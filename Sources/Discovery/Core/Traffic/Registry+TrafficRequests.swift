@@ -82,20 +82,19 @@ extension Registry {
     /// The zone that a request about a machine means. `found`: where the machine has instances, or
     /// is evacuated.
     static func zone(of host: [UInt8], given: [UInt8], found: Set<[UInt8]>, isForced: Bool)
-        -> Result<[UInt8], TrafficRejection>
+        throws(TrafficRejection) -> [UInt8]
     {
-        if !given.isEmpty, isForced || found.contains(given) { return .success(given) }
-        if given.isEmpty, found.count == 1, let only = found.first { return .success(only) }
+        if !given.isEmpty, isForced || found.contains(given) { return given }
+        if given.isEmpty, found.count == 1, let only = found.first { return only }
         if given.isEmpty, found.count > 1 {
             let zones = found.map(text).sorted().prefix(8).joined(separator: ", ")
             let message = "machine \(text(host)) is in several zones, so give one of them: \(zones)"
-            return .failure(TrafficRejection(invalid: message))
+            throw TrafficRejection(invalid: message)
         }
         let place = given.isEmpty ? "" : " in zone \(text(given))"
         let cause = "no instance\(place) has \(text(host)) as its address, hostname or machine"
-        return .failure(
-            TrafficRejection(
-                outcome: .needingForce(cause, besides: given.isEmpty ? "its zone and " : "")))
+        let besides = given.isEmpty ? "its zone and " : ""
+        throw TrafficRejection(outcome: .needingForce(cause, besides: besides))
     }
 
     private static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }

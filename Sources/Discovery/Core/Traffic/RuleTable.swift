@@ -20,12 +20,6 @@ struct RuleTable {
         func record(at now: Instant) -> Record { begin.dating(record, at: now) }
     }
 
-    /// Each scope has its own buckets and its own limit, so no team can use up the room for drains
-    /// or for evacuations.
-    private enum Scope {
-        case drains, oneApp, manyApps
-    }
-
     /// The entries that a look-up goes through: one drain, or the traffic rules whose keys have the
     /// same first two fields.
     private enum Group: Hashable {
@@ -64,6 +58,8 @@ struct RuleTable {
     private(set) var buckets = [Bucket](repeating: Bucket(), count: drainBucket + 1)
     /// By bucket. Sorted where their order would matter.
     private var groups = [[Group: [Entry]]](repeating: [:], count: drainBucket + 1)
+    /// Drains, rules for one app and rules for many apps each have their own buckets and their own
+    /// limit, so no team can use up the room for drains or for evacuations.
     private var counts = (drains: 0, oneApp: 0, manyApps: 0, exclusions: 0, shaping: 0)
     /// How many rules about single apps each author has given.
     private var countsByAuthor: [[UInt8]: Int] = [:]
@@ -99,10 +95,6 @@ struct RuleTable {
         let half = range.count / 2
         let place = Int(ByteHash.common.wide(group.packed.span) >> 1) % half
         return range.lowerBound + place + (isOneApp ? half : 0)
-    }
-
-    private static func scope(of key: InstanceKey) -> Scope {
-        key.isDrain ? .drains : OperatorRule.Subject(key)?.app == nil ? .manyApps : .oneApp
     }
 
     private static func group(of key: InstanceKey) -> Group {
@@ -155,10 +147,8 @@ struct RuleTable {
 
     /// The spill-over that holds for the app: its own, or else that of its env.
     func spillOver(of app: AppKey) -> Entry? {
-        if let own = entries(of: app).first(where: { $0.isOn && $0.subject.kind == .spillOver }) {
-            return own
-        }
-        return envRule(.envSpillOver, of: app)
+        let own = entries(of: app).first { $0.isOn && $0.subject.kind == .spillOver }
+        return own ?? envRule(.envSpillOver, of: app)
     }
 
     private func envRule(_ kind: OperatorRule.Subject.Kind, of app: AppKey) -> Entry? {
@@ -294,10 +284,11 @@ struct RuleTable {
         buckets[bucket].digest ^= entry.digest
         buckets[bucket].keyBytes += bytes
         changes.append(key)
-        switch Self.scope(of: key) {
-        case .drains: counts.drains += difference
-        case .manyApps: counts.manyApps += difference
-        case .oneApp:
+        if entry.subject.kind == .drain {
+            counts.drains += difference
+        } else if entry.subject.app == nil {
+            counts.manyApps += difference
+        } else {
             counts.oneApp += difference
             countsByAuthor.add(difference, to: entry.rule.author)
             buckets[bucket].keyBytesByAuthor.add(bytes, to: entry.rule.author)

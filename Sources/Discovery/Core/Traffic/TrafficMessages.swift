@@ -157,15 +157,11 @@ package struct TrafficListing: Sendable {
             let unknown = files[app].flatMap {
                 names?.unknown(env: app.packed.copy(app.env), zones: $0.namedZones)
             }
-            let (split, schedule) = (
-                OperatorRule.Subject.split(app), OperatorRule.Subject.schedule(app)
-            )
             var faults = (splitProblems[app]?.texts ?? []).map {
-                (app: app, rule: split.name, cause: $0)
+                (app: app, rule: OperatorRule.Subject.split(app).name, cause: $0)
             }
-            if let unknown {
-                faults.append((app, "\(schedule.name), in a scheduler file", unknown))
-            }
+            let schedule = OperatorRule.Subject.schedule(app).name
+            if let unknown { faults.append((app, "\(schedule), in a scheduler file", unknown)) }
             return faults
         }
     }
@@ -193,9 +189,8 @@ package struct TrafficListing: Sendable {
         _ all: [RuleTable.Entry], _ evacuated: Counts, _ exempt: Counts
     ) -> [TrafficEntry] {
         let sorted = all.filter(\.isOn).sorted { one, other in
-            let (isFirst, isOtherFirst) = (
-                one.subject.evacuatedZone != nil, other.subject.evacuatedZone != nil
-            )
+            let isFirst = one.subject.evacuatedZone != nil
+            let isOtherFirst = other.subject.evacuatedZone != nil
             return isFirst != isOtherFirst
                 ? isFirst : one.record.key.precedes(before: other.record.key)
         }

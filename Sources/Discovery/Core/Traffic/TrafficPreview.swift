@@ -46,11 +46,9 @@ struct TrafficPreview {
                     return (shaped?.value ?? cohort.place.weight) * Int64(count)
                 }
             }
-            zones = zip(cohorts, weights)
-                .map {
-                    ZoneWeight(
-                        name: $0.name, weight: $1.reduce(0, +), listedWeight: $1.reduce(0, +))
-                }.filter { $0.weight > 0 }
+            zones = zip(cohorts, weights.map { $0.reduce(0, +) })
+                .map { ZoneWeight(name: $0.name, weight: $1, listedWeight: $1) }
+                .filter { $0.weight > 0 }
             state = SplitEffect.State(
                 split: rules.shaping?.split, shape: plan.shape, weights: weights)
         }
@@ -171,12 +169,8 @@ struct TrafficPreview {
         guard isComplete == true, let whole = sample.take() else { return false }
         let after = Forecast(whole, under: new)
         add(whole, from: Forecast(whole, under: old), to: after)
-        if planned.format.isForGoSDK,
-            after.schedule?.rules.contains(where: { !GoSDKLimit.isAccurate($0, after.zones) })
-                == true
-        {
-            effect.coarseCount += 1
-        }
+        guard planned.format.isForGoSDK, let rules = after.schedule?.rules else { return true }
+        if !rules.allSatisfy({ GoSDKLimit.isAccurate($0, after.zones) }) { effect.coarseCount += 1 }
         return true
     }
 
