@@ -129,9 +129,7 @@ struct App {
         let weights: [[Int64]] = zones.map { $0.up.count > 0 ? [1] : [] }
         let all = [zone] + zones.map(\.name) + schedule.rules.map(\.caller)
         return (all + callers.map { Array($0.utf8) }).contains { caller in
-            let shares = schedule.rule(for: caller).map { rule in
-                zones.map { rule.weight(of: $0.name) }
-            }
+            let shares = schedule.shares(from: caller, to: zones.lazy.map(\.name))
             let own = zones.firstIndex { $0.name == caller }
             return Balancing.weights(of: weights, shares: shares, own: own).finals[index].first ?? 0
                 > 0

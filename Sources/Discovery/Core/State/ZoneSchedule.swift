@@ -23,9 +23,6 @@ package struct ZoneSchedule: Equatable, Sendable {
             self.caller = caller
             self.shares = shares
         }
-
-        /// Zero for a zone that the rule does not name.
-        func weight(of zone: [UInt8]) -> Int64 { shares.first { $0.zone == zone }?.weight ?? 0 }
     }
 
     /// Sorted by caller, each once.
@@ -79,6 +76,12 @@ package struct ZoneSchedule: Equatable, Sendable {
 
     /// The rule for callers in this zone.
     func rule(for caller: [UInt8]) -> Rule? { rules.first { $0.caller == caller } }
+
+    /// The share of each zone, 0 if the caller's rule does not name it; nil without such a rule.
+    func shares(from caller: [UInt8], to zones: some Sequence<[UInt8]>) -> [Int64]? {
+        guard let shares = rule(for: caller)?.shares else { return nil }
+        return zones.map { zone in shares.first { $0.zone == zone }?.weight ?? 0 }
+    }
 
     private static func last<Element>(
         of elements: [Element], by name: KeyPath<Element, [UInt8]>

@@ -55,9 +55,7 @@ struct TrafficPreview {
 
         /// In thousandths.
         func shares(from caller: [UInt8]) -> [ZoneSchedule.Share] {
-            let ruled = schedule?.rule(for: caller).map { rule in
-                zones.map { rule.weight(of: $0.name) }
-            }
+            let ruled = schedule?.shares(from: caller, to: zones.lazy.map(\.name))
             let finals = Balancing.weights(
                 of: zones.map { [$0.weight] }, shares: ruled,
                 own: zones.firstIndex { $0.name == caller }

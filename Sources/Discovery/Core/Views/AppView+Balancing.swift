@@ -50,9 +50,7 @@ extension AppView {
         -> (basis: Balancing.Basis, finals: [[Int64]])
     {
         let (basis, finals) = Balancing.weights(
-            of: weights,
-            shares: schedule?.rule(for: zone).map { rule in zones.map { rule.weight(of: $0.name) }
-            },
+            of: weights, shares: schedule?.shares(from: zone, to: zones.lazy.map(\.name)),
             own: zones.firstIndex { $0.name == zone })
         guard isReduced, basis == .schedule, finals.joined().reduce(0, +) > 10_000 else {
             return (basis, finals)
