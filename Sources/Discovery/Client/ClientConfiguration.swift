@@ -3,7 +3,8 @@ internal import DiscoveryModel
 /// The settings of a client: who this program is, and where the registry is.
 public struct ClientConfiguration: Sendable {
     /// Addresses of nodes of the registry, as `host:port`. One that is reachable is enough: the
-    /// client learns the others from it.
+    /// client learns the others from it. Unlike the commands, the library accepts no path in an
+    /// address.
     public var nodes: [String]
     /// Whether the nodes are called over TLS. Then `nodes` holds their addresses for TLS.
     public var usesTLS = false

@@ -8,7 +8,8 @@ package struct Filter: Hashable, Sendable {
     package static let termsMax = 128
     /// Parentheses and braces within one another; also the groups of a regular expression.
     package static let depthMax = 32
-    /// The compiled size of all regular expressions of a filter together.
+    /// The compiled size of all regular expressions of a filter together. A repetition counts as if
+    /// it were written out, so `a{10}` counts as ten characters.
     package static let instructionsMax = 512
 
     package let text: String

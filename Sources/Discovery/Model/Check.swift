@@ -73,6 +73,8 @@ package struct Check: Equatable, Sendable {
     /// The host as the client has written it.
     package var writtenHost: String { alias ?? host }
     package var authority: String { authority(of: host) }
+    /// A check of `localhost` calls the registration's source, but this header keeps the host as it
+    /// was written.
     package var hostHeader: String { authority(of: writtenHost) }
 
     private func authority(of host: String) -> String {

@@ -12,7 +12,9 @@ package struct Declarations: Equatable, Sendable {
     /// Further checks have a dot and any name behind this key.
     package static let checkKey = "discovery.check"
     package static let removeAfterKey = "discovery.remove_after"
-    /// Names the importer that a pod belongs to.
+    /// Names the importer that a pod belongs to. The value is `kubernetes/CLUSTER`,
+    /// `kubernetes/CLUSTER/NAMESPACE`, or `mirror/NAME` for a mirror's copy. An importer changes
+    /// only the instances with its own value.
     package static let importerKey = "discovery.source"
     /// The metadata key that names the machine of a container, for evacuations.
     package static let machineKey = "discovery.machine"

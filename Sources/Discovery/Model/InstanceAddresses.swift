@@ -10,7 +10,8 @@ package enum AddressUse: Hashable, Sendable {
 }
 
 /// The addresses of an instance, and the one rule by which the node's protocols and the Swift
-/// library choose among them.
+/// library choose among them. The rule does not apply to an instance of Consul's or Eureka's API in
+/// that same API, which shows the address and the port as they were registered.
 package struct InstanceAddresses {
     package struct Address {
         private let bytes: ArraySlice<UInt8>

@@ -42,6 +42,7 @@ package enum Aliases {
             key: "registry.apps_max", range: 1...10_000_000, remedy: "use limits.memory_megabytes"
         ) { $0.appsMax = $1 },
         RetiredKey(
+            // An xDS stream counts once for each app that it watches.
             key: "polls.waiters_max", range: 1...10_000_000, remedy: "use limits.connections_max"
         ) { $0.waitersMax = $1 },
     ]

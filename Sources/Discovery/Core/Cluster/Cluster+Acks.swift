@@ -36,7 +36,9 @@ extension Cluster {
         return waiting
     }
 
-    /// A traffic rule goes to every node, because a relay of an earlier release would drop it.
+    /// A traffic rule goes to every node, because a relay of an earlier release would drop it. A
+    /// drain goes to the nodes of this zone and to one relay in each other zone, so its response
+    /// waits only for these.
     private func recipients(of key: InstanceKey) -> [Int] {
         guard key.isTrafficRule else { return peers.indices.filter { peers[$0].target != nil } }
         return others.filter { peers[$0].isMember && !peers[$0].lacks(Capabilities(keeping: key)) }

@@ -7,6 +7,7 @@ extension Cluster {
             + listed.map { peer in
                 // A node that has not been called yet counts as reachable.
                 NodeEntry(
+                    // In the route `nodes`, a peer is up unless its last call has failed.
                     address: peer.address, status: peer.isReachable || !peer.hasFailedCall ? 0 : 1,
                     zone: peer.zone, isRefusing: ofAllZones && peer.isRefusing)
             }

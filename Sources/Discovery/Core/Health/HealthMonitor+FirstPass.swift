@@ -5,7 +5,8 @@ extension HealthMonitor {
     private static let askedMax = 256
 
     /// The instances that fail, or have not passed since their registration. An instance that has
-    /// been registered for long enough would have been reported if it failed.
+    /// been registered for long enough would have been reported if it failed. The request also
+    /// starts the checks of up to `askedMax` new instances.
     mutating func unchecked(among members: [ZoneGroup.Member], in step: borrowing Step)
         -> [Instance]
     {

@@ -246,6 +246,8 @@ extension HealthMonitor {
             let length = check.kind == .ttl ? unheard - check.ttl : now - since
             table.request(.reviewMachine(entry.slot, timedOutSince: step.wall - length))
         }
+        // The removal waits while failing open keeps any checked instance of the zone listed. The
+        // ceiling counts anew when most nodes of the zone are back.
         guard entry.isPastRemoveAfter, let outSince = entry.outSince,
             now - max(outSince, majority, heartbeats.stability.listeningSince) >= ceiling,
             table.keptByZone[entry.zone] == nil

@@ -5,6 +5,9 @@
 /// of them makes the checks, and asks those that it reaches for their check statuses. So a node's
 /// result holds on its own side of a partition alone.
 ///
+/// The other nodes must time out too, so an indirect check adds one `timeout` to the time until the
+/// instance leaves the lists.
+///
 /// Indices are those of the `CheckTable`.
 struct IndirectChecker {
     /// What this node knows of the cluster at one moment.

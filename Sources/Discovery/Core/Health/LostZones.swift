@@ -1,5 +1,8 @@
 /// The zones none of whose nodes has been reachable for 30 s, from this node or from a peer that it
 /// reaches. No node can say what has become of their instances. Zones are hashes of their names.
+///
+/// The healthy instances of a lost zone become unknown. After a partition, they become healthy one
+/// by one with their heartbeats, so the shares of rules can be uneven meanwhile.
 struct LostZones {
     /// A zone that no node reaches now.
     struct Unreached {

@@ -4,6 +4,9 @@
 /// Machines that lose the network together time out one by one, as their checks come due. So before
 /// a time-out takes an instance out, the node probes a few other machines, and waits while most of
 /// those that it has news of look as bad.
+///
+/// A service that accepts a connection but never responds counts as a time-out too, because a
+/// sidecar proxy accepts without its destination.
 struct MassTimeouts {
     /// What one instance adds to the count.
     struct Sample {

@@ -44,6 +44,7 @@ extension CheckRun.Result {
         }
     }
 
+    /// A reason never contains the body of a response, because consumers can read it.
     func reason(of check: Check) -> Reason {
         switch self {
         case .connected, .status(200..<300), .interrupted: .none

@@ -1,5 +1,6 @@
 /// The event of a commit. Nodes that make the same change give it the same version, by which
-/// `EventIndex` keeps one event of all.
+/// `EventIndex` keeps one event of all. A request that an ACL denies makes no commit, and so no
+/// event.
 extension Step {
     mutating func record(_ change: Node.Change, from old: Instance, to new: Instance) {
         let key = new.key

@@ -45,7 +45,8 @@ struct Restoration {
 }
 
 extension Transaction {
-    /// Peers remember the removals of so long an absence, so such a store needs no confirmation.
+    /// Peers remember the removals of so long an absence, so such a store needs no confirmation. If
+    /// `registry.protection_ceiling_seconds` is longer, it takes the place of this time.
     static let absenceMin = TimeSpan.hour
 
     /// Releases before 1.5 do not say what they have forgotten. Cleared rules go first.

@@ -194,7 +194,9 @@ struct Tombstones {
     }
 
     /// The oldest tombstone of the fuller kind. At a tie the lasting tombstones stay. If even that
-    /// one is recent, a shard that holds most of the kind gives up its own oldest.
+    /// one is recent, a shard that holds most of the kind gives up its own oldest. So a lasting
+    /// tombstone is displaced only after more than a quarter of `countMax` others of its kind have
+    /// followed it.
     private func victim(at now: Instant) -> UInt32? {
         let half = shards.count / 2
         let lastingCount = shards[half...].reduce(0) { $0 + $1.count }

@@ -53,7 +53,8 @@ package final class Instance: Sendable {
     /// When the instance was first registered, or last set to status 1 by `set`.
     package let upSince: WallTime
     /// When the instance's present process began to take traffic, which is where a warm-up starts.
-    /// The time only grows.
+    /// The time only grows. A bilibili node does not pass it on, so nodes may compute different
+    /// weights until the warm-up ends.
     package let servingSince: WallTime
     /// Grows with every write. Clients know it as `dirty_timestamp`. The version
     /// of the program is in `content`.

@@ -84,6 +84,8 @@ extension Node {
         let known = registry.traffic.rules.evacuations.of(machine: host)
         var found = Set(known.map(\.zone))
         if preview.request.rule.isEnd {
+            // The end of an unknown evacuation cannot be recorded without a zone, and a peer that
+            // is unreachable may know the evacuation.
             if found.isEmpty {
                 throw TrafficRejection(
                     outcome: cluster.hasUnreachablePeer ? .mayBeElsewhere : .notFound())

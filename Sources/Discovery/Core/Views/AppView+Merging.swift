@@ -1,7 +1,7 @@
 /// Shows apps whose names differ only in case as one, for protocols that ignore case. Such apps are
 /// rare, so the view is made anew for each response, away from the node's queue.
 extension AppView {
-    /// Nil without views.
+    /// Nil without views. If several views have a schedule, the first view's schedule applies.
     package static func merging(_ views: [AppView]) -> AppView? {
         guard views.count > 1 else { return views.first }
         return AppView(

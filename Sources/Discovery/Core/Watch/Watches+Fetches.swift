@@ -62,6 +62,8 @@ extension Watches {
         for index in apps {
             let asked = batch.askedApps[index]
             let target = target(of: asked, batch, registry)
+            // The nodes are listed even during startup protection, so that a client can find
+            // another node. brpc asks for them only once.
             if readiness.isProtected, !target.isNodesApp { return .notReady }
             let zone = target.isNodesApp ? nil : batch.zone(of: filter)
             guard let app = target.app, registry.apps[Int(app)].isPresent(in: zone) else {

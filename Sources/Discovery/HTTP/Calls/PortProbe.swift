@@ -127,6 +127,7 @@ package typealias ProbeTLS = (authorities: TrustedCAs, host: String)
         switch code {
         case 0: break
         // "Port unreachable" is ECONNREFUSED too, but only a firewall says that of a TCP port.
+        // Telling it from a reset needs Linux 5.8 or later.
         case ECONNREFUSED where recv(descriptor, nil, 0, Int32(MSG_ERRQUEUE)) < 0:
             if isIPv4, disconnect() { loop.spareSockets.append(detach()) }
             return finish(.refused)

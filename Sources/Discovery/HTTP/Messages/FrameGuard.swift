@@ -5,6 +5,8 @@
 /// folds lines, ends lines at a bare LF, cuts values at NUL, and reads `0x5` as a chunk size. A
 /// proxy in front of a node may find another end, and let a request through that it has not seen
 /// (request smuggling). Replies to calls have to keep the same rules.
+///
+/// Chunk extensions and trailers are ignored.
 struct FrameGuard: Sendable {
     enum Kind: Sendable { case request, reply }
 

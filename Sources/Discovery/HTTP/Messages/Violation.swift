@@ -31,6 +31,8 @@ package enum Violation: UInt8, Error, CaseIterable, Sendable {
     /// The status line after the version.
     var status: String {
         switch self {
+        // As for CONNECT or TRACE. Like every violation, it closes the connection. A 404, or the
+        // 405 of a route, keeps the connection open.
         case .unknownMethod: "405 Method Not Allowed"
         case .bodyTooLarge: "413 Content Too Large"
         default: "400 Bad Request"

@@ -47,6 +47,8 @@ struct ConsulCaller {
     var node: ConsulNode {
         let isOwn = address == context.host ?? "127.0.0.1"
         var node = ConsulNode(name: isOwn ? context.node.hostname : address, address: address)
+        // A service stores this metadata, so it shows a changed `consul.node_meta` only after its
+        // next registration.
         if isOwn, !context.node.metadata.isEmpty { node.meta = context.node.metadata }
         return node
     }

@@ -3,7 +3,8 @@ internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// `catalog/services`: the name of each service, with the tags of all its instances.
+/// `catalog/services`: the name of each service, with the tags of all its instances. The service
+/// `consul` is left out, because a proxy such as Traefik could otherwise expose the nodes.
 struct ServiceNames: ConsulCatalogList {
     /// Ordered as a string, but two spellings of the same letters are two texts.
     struct Text: Hashable, Comparable {

@@ -16,7 +16,8 @@ struct DNSSelection: Equatable, Sendable {
 }
 
 /// What a name below one of the node's domains means. Names are read from the right, so that appids
-/// may have dots.
+/// may have dots. A label has at most 63 bytes, so an appid with a longer part between two dots has
+/// no name.
 enum DNSName {
     /// The domain itself.
     case apex

@@ -142,6 +142,7 @@ final class AggregatedStream: StreamExchange {
             throw Rejection("\(name) must be a text of up to 255 bytes, without control characters")
         }
         let id = String(decoding: node.id.prefix(KeyField.bytesMax), as: UTF8.self)
+        // The client appears among an app's consumers under its `node.id`.
         (changes.token, changes.consumer) = (node.token, Array(Message.shown(id).utf8))
         let introduced = Client(
             zone: node.zone.isEmpty ? settings.zone : settings.shared(node.zone),

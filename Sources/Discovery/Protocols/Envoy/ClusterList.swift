@@ -1,7 +1,8 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 
-/// Writes a cluster for each app of a catalog.
+/// Writes a cluster for each app of a catalog. It leaves out `infra.discovery`, and apps that can
+/// have no resource name, such as those with `?` in their appid.
 struct ClusterCatalog: ResponseEncoder, ListForm {
     let env: [UInt8]
     let quota: ClusterQuota

@@ -49,6 +49,7 @@ struct EurekaWrites {
         let dirtyTime = try query.number("lastDirtyTimestamp")
         // A heartbeat does not wait until the node is ready: its 404 is what fills the node.
         return .lookup(.host(try app(path), hostname: try path.name("id"))) { found, batch in
+            // The 404 has no body, or clients of Spring Cloud 2021.0 would not register again.
             guard let instance = found.instance,
                 dirtyTime <= EurekaRecord.dirtyTime(of: instance) ?? .max
             else { return .text(404, "") }

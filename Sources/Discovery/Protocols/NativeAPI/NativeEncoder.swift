@@ -3,12 +3,14 @@ internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// Writes responses as bilibili nodes do. The bytes of an app are a fragment, so all responses
-/// about it share them.
+/// about it share them. Unlike a bilibili node, it ignores `callback`, because JSONP would let any
+/// web page read the registry.
 struct NativeEncoder: ResponseEncoder {
     let format: ResponseFormat
     /// Go clients replace the addresses of their nodes by those that `infra.discovery` has. A token
     /// in the addresses, `x:TOKEN@host:port`, would be lost. So these clients get the nodes without
-    /// addresses, and keep their own.
+    /// addresses, and keep their own. A bilibili node shows the addresses, so such a token does not
+    /// work in a cluster that has one.
     var hidesNodeAddresses = false
     /// The Go SDK and kratos before 2.0 share a user agent, but not the shape of a schedule. The
     /// wrong shape makes them discard the whole response, with the apps of other teams.

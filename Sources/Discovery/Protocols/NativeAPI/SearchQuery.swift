@@ -24,6 +24,7 @@ struct SearchQuery: ResponseEncoder {
             if let address = parameters.text("address") { query.search.require(address: address) }
             let states = try parameters.names("state", countMax: 64)
             try query.search.require(states: states.map { String(decoding: $0, as: UTF8.self) })
+            // A search of all envs needs the right to read all apps.
             let scope: Query.Scope = isEverywhere ? .allCatalogs : .catalog(env: env)
             return .operation(.query(Query(scope)), AnyEncoder(query))
         }

@@ -14,7 +14,8 @@ struct AuditLine {
     /// The lines for an operation whose policy asks for them.
     static func lines(of operation: Operation, by caller: Caller) -> [AuditLine] {
         switch operation {
-        // Anybody can claim to pass on another node's update, so only a known node is left out.
+        // Anybody can claim to pass on another node's update, so only a known node is left out. A
+        // bilibili node passes one on as an ordinary `set`, and is known only by `cluster.allow`.
         case .set(let setting):
             setting.sender.isClient || !caller.isNode ? lines(setting, caller) : []
         case .drain(let drain): [line(drain, caller)]

@@ -2,7 +2,9 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryWire
 
-/// The audit lines of one loop's requests, from their arrival until their outcome is known.
+/// The audit lines of one loop's requests, from their arrival until their outcome is known. A line
+/// is written with the response, up to 2 s after the change, so a node that is killed in between
+/// loses it.
 final class PendingAudit {
     enum Ending {
         case finished(Outcome)

@@ -13,6 +13,8 @@ final class RateLimiter: Sendable {
         var late = 0
     }
 
+    /// A delay is cheaper than a refusal, because a refused client moves to another node and
+    /// fetches all its lists again.
     enum Verdict { case serve, postpone, refuse }
 
     private struct Entry {

@@ -301,6 +301,7 @@ struct Daemon {
             if passed >= Daemon.farewell, context.queue.report(at: now).isFlushed { break }
             usleep(Daemon.flushCheckMicroseconds)
         }
+        // The last responses get up to 2 s more; see `HTTPLimits.stopSecondsMax`.
         group.stop()
         group.join()
         // Nothing changes any more, so the store catches up. It may have failed since the signal.

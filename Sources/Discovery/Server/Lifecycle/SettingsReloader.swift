@@ -5,6 +5,8 @@ internal import Synchronization
 final class SettingsReloader: Sendable {
     /// The settings that take effect without a restart, besides the seeds and those of protocols.
     /// Certificates, rights and scheduler files are read again by themselves.
+    /// `limits.memory_megabytes` needs a restart, because the node may already hold more than a new
+    /// limit. Long polls that are open keep their hold time.
     static let changeable: Set<String> = [
         "audit.file", "auth.file", "auth.mode", "auth.trust_loopback", "cluster.allow",
         "cluster.compare_seconds", "cluster.outbox_max", "cluster.token", "httpClient.dial",
@@ -75,6 +77,7 @@ final class SettingsReloader: Sendable {
             taken = taken.filter { !$0.hasPrefix("tls.") }
         }
         try refuseLockout(by: loaded.configuration, after: values)
+        // A new port waits for a restart, so a reload does not test whether it is free.
         let warnings = try services.apply(loaded.configuration, changed: taken)
         for key in taken { values[key] = new[key] }
         if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }

@@ -52,6 +52,8 @@ extension MetricsPage {
             ("open", statistics.probesOpen), ("refused", statistics.probesRefused),
             ("unknown", statistics.probesUnknown),
         ] {
+            // A time-out or any other error is `unknown`. If `open` stays at 0, the node has not
+            // been able to probe any instance.
             text.counter(
                 "discovery_probes_total", help: "Probes of the addresses of instances, by result.",
                 labels: ["result": result], UInt64(count))

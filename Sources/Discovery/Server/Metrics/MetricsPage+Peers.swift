@@ -67,6 +67,7 @@ extension MetricsPage {
                 help: "Writes, renewals or resends that wait for the peer.",
                 labels: ["peer": peer.address, "zone": peer.zone, "kind": kind], count)
         }
+        // Under load, this is briefly above 0.
         text.gauge(
             "discovery_peer_divergent",
             help: "Instances that the last round of anti-entropy found different and did not copy "

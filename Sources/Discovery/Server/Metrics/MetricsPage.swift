@@ -84,6 +84,7 @@ struct MetricsPage: Sendable {
         text.gauge(
             "discovery_apps_known", help: "Apps with instances or held polls.",
             report.applications)
+        // An xDS client counts once for each app to which it subscribes.
         text.gauge("discovery_pollers", help: "Polls that are held now.", report.waiters)
         text.gauge(
             "discovery_tombstones", help: "Tombstones of deregistered instances.",

@@ -2,7 +2,8 @@ internal import DiscoveryProtocolKit
 internal import Synchronization
 
 /// Counts the responses of one loop by route and code, and how long they took. The loop writes once
-/// per turn, and `/metrics` reads.
+/// per turn, and `/metrics` reads. The time includes the wait for peers and the rate limit's delay.
+/// On an xDS stream, each response or refusal counts as one request.
 final class RequestCounts: Sendable {
     struct Sample {
         let row: Int

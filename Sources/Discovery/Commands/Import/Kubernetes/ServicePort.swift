@@ -30,7 +30,8 @@ struct ServicePort: Comparable {
         let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
         let candidates = [declared.lowercased(), name.lowercased(), client]
         isWeb = candidates.contains(where: Self.webSchemes.contains)
-        // The scheme that release 1.2 gave the port.
+        // The scheme that release 1.2 gave the port. Without an `appProtocol` it can be the port's
+        // name, so a port named `web` gets `web://`.
         let plain = candidates.first(where: Self.isScheme) ?? "tcp"
         let isOrdinary = role == .service || isNamedMain || isOnly
         // A client that looks for `http://` must not find a port over UDP or for metrics.

@@ -181,6 +181,8 @@ struct Mirror {
                 + "--force")
     }
 
+    /// A record that cannot be mirrored, or a `--service` without a match, counts as a difference.
+    /// An empty source or an unreadable service makes the comparison inconclusive.
     private func compare(
         _ source: some MirrorSource, with target: ImportedInstances,
         _ comparison: UncomparedCopies.Comparison

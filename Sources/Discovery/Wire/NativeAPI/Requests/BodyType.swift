@@ -5,6 +5,8 @@ enum BodyType: Equatable {
     case json
     case refused(Rejection)
 
+    /// Multipart and XML are refused, because no known client sends them, and each further parser
+    /// is a risk.
     static func of(_ contentType: Span<UInt8>) -> BodyType {
         // Nearly every client sends exactly this.
         if contentType.holds("application/x-www-form-urlencoded") { return .form }

@@ -17,7 +17,8 @@ extension RequestReader {
             key: key, content: content, status: status, sender: fields.sender, version: version)
     }
 
-    /// Reads edit, which has the parameters of register, and `dry_run`.
+    /// Reads edit, which has the parameters of register, and `dry_run`. A dry run is a read, so it
+    /// needs only the right to read the app. It gets -404 for an unknown instance.
     mutating func edit() throws(Rejection) -> Operation {
         var edit = try registration()
         (edit.isEdit, edit.sender) = (true, .client)
@@ -40,6 +41,7 @@ extension RequestReader {
 
     func status(at range: ByteRange) throws(Rejection) -> InstanceStatus {
         let text = fields.bytes.span.extracting(range.range)
+        // The refusal needs a body, because kratos v2 takes an empty body for a success.
         if WholeNumber.read(text) == .malformed {
             throw Rejection("status must be 1 (up) or 2 (waiting), got \(Message.quote(text))")
         }

@@ -50,6 +50,7 @@ enum InstanceWriter {
         }
         out.write(#"],"version":""#)
         write(packed.extracting(version.range), isPlain, &out)
+        // Without metadata this is `{}` and not `null`, because clients write into the map.
         out.write(#"","metadata":{"#)
         let shaped = isShaped ? instance.shapedWeight : nil
         if let shaped { write(shaped, of: content, to: &out) }

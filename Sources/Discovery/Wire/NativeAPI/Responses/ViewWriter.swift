@@ -93,7 +93,8 @@ package enum ViewWriter {
     }
 
     /// The same with the member `unhealthy`. Liveness is no part of a fragment, because a change of
-    /// it alone must not change what consumers get.
+    /// it alone must not change what consumers get. So a change between healthy and unknown wakes
+    /// no poll by itself.
     static func partsWithLiveness(_ views: [AppView]) -> [ResponsePart] {
         var parts = PartList(ResponseWriter.dataHead)
         appendMap(views, to: &parts)

@@ -1,6 +1,7 @@
 package import DiscoveryCore
 
-/// A record as the bytes of a file: a checksum, then the record.
+/// A record as the bytes of a file: a checksum of 8 bytes, then the record. Format N encodes it as
+/// version N of the replication protocol does, and format 1 puts the byte 01 before it.
 package enum StoredRecord {
     package static func bytes(of record: Record, in format: StoreFormat) -> [UInt8] {
         let checksumCount = MemoryLayout<UInt64>.size
