@@ -31,6 +31,7 @@ VOLUME /var/lib/discovery
 EXPOSE 7171 7172
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
     CMD ["/usr/bin/discovery", "nodes", "--server", "127.0.0.1:7171"]
+# The program handles its signals itself, so it needs no init process.
 ENTRYPOINT ["/usr/bin/discovery"]
 CMD ["serve", "--listen", "0.0.0.0:7171", "--admin", "0.0.0.0:7172", \
     "--store", "/var/lib/discovery"]

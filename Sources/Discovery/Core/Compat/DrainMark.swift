@@ -2,7 +2,8 @@
 ///
 /// bilibili nodes know no drains, and hold such an instance with status 2. When they give it back,
 /// the mark says that this status is not the client's, and how long the drain lasts. So a node that
-/// has lost its drains neither takes the instance back early nor keeps it out for good.
+/// has lost its drains neither takes the instance back early nor keeps it out for good. A
+/// client's own status 2 that is set there during the drain looks the same, and may end with it.
 package struct DrainMark: Equatable {
     package static let key = "discovery.drain"
 

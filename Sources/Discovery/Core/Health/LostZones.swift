@@ -3,6 +3,8 @@
 ///
 /// The healthy instances of a lost zone become unknown. After a partition, they become healthy one
 /// by one with their heartbeats, so the shares of rules can be uneven meanwhile.
+///
+/// A zone whose nodes have all left the list of peers is not lost: other zones check its instances.
 struct LostZones {
     /// A zone that no node reaches now.
     struct Unreached {
