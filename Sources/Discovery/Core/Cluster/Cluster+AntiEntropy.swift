@@ -75,12 +75,10 @@ extension Cluster {
         peers.indices.contains { other in
             guard peers[other].zone == peers[peer].zone else { return false }
             if hasBacklog(other, at: now) { return true }
-            guard let linkReport = peers[other].linkReport, linkReport.backlogZones.contains(zone)
-            else {
-                return false
-            }
+            guard let report = peers[other].linkReport, report.backlogZones.contains(zone)
+            else { return false }
             // What a peer cannot send has to be fetched.
-            return !linkReport.unreachableZones.contains(zone)
+            return !report.unreachableZones.contains(zone)
                 || now < peers[other].link.upSince + Self.reconnectionTime
         }
     }

@@ -25,19 +25,19 @@ struct IndirectChecker {
         let agreement: Suspicion.Agreement?
         /// A probe that passes has done so at this time or later.
         let since: Instant
-        fileprivate let allHeard: [Suspicion.Heard]
+        fileprivate let findings: [Suspicion.Finding]
         fileprivate let isComplete: Bool
         fileprivate let notBefore: Instant
 
         /// Whether all nodes have spoken of runs after the last `recheck`.
-        var isAllNew: Bool { isComplete && allHeard.allSatisfy { $0.isRecent(since: notBefore) } }
+        var isAllNew: Bool { isComplete && findings.allSatisfy { $0.isRecent(since: notBefore) } }
 
         /// Whether all nodes have spoken, none of a time-out, but some only of earlier runs.
         var awaitsNewRuns: Bool { isComplete && !isAllNew && !statuses.contains(.timedOut) }
 
         /// What the probes after the last `recheck` say together.
         func newStatus(of checks: [Check]) -> CheckStatus {
-            let new = allHeard.filter { $0.isRecent(since: notBefore) }
+            let new = findings.filter { $0.isRecent(since: notBefore) }
             let statuses = checks.indices.filter { checks[$0].kind != .ttl }.map { check in
                 new.map { $0.response[check] }.max() ?? .pending
             }
@@ -169,32 +169,32 @@ struct IndirectChecker {
         let (since, now) = (runsSince(index, entry, view), view.time)
         let peers = view.roster.panel(of: entry).members.filter { $0.id != view.roster.ownID }
         suspicion.forgetAll(but: peers)
-        let allHeard =
+        let findings =
             [.init(node: view.roster.ownAddress, response: own, asked: now, since: since)]
-            + peers.compactMap(suspicion.heard)
-        let isComplete = allHeard.count > peers.count
+            + peers.compactMap(suspicion.finding)
+        let isComplete = findings.count > peers.count
         let statuses = entry.checks.enumerated().map { position, check in
-            let status = allHeard.reduce(isComplete ? CheckStatus.unable : .pending) {
+            let status = findings.reduce(isComplete ? CheckStatus.unable : .pending) {
                 max($0, $1.status(of: check, at: position, since: since))
             }
             // A node that has yet to answer may have an earlier pass, which would undo a refusal.
             return status == .failing && entry.port != nil && !isComplete ? .pending : status
         }
         let agreement = statuses.firstIndex(of: .timedOut).map {
-            self.agreement(on: index, entry, $0, allHeard, view)
+            self.agreement(on: index, entry, $0, findings, view)
         }
         suspicion.update(statuses, agreement, at: now)
         suspicions[index] = suspicion
         return Round(
-            statuses: statuses, agreement: agreement, since: since, allHeard: allHeard,
+            statuses: statuses, agreement: agreement, since: since, findings: findings,
             isComplete: isComplete, notBefore: suspicion.notBefore)
     }
 
     private func agreement(
-        on index: Int, _ entry: CheckedInstance, _ check: Int, _ allHeard: [Suspicion.Heard],
+        on index: Int, _ entry: CheckedInstance, _ check: Int, _ findings: [Suspicion.Finding],
         _ view: View
     ) -> Suspicion.Agreement {
-        let timedOut = allHeard.filter { $0.response[check] == .timedOut }
+        let timedOut = findings.filter { $0.response[check] == .timedOut }
         // All nodes name the same one.
         let checkingNode = view.roster.checkingNode(of: entry, prefersSteady: false) { member in
             timedOut.contains { $0.node == member.address }
@@ -208,7 +208,7 @@ struct IndirectChecker {
             outSince: timedOut.compactMap(\.outSince).min(),
             lastOutSince: timedOut.compactMap(\.outSince).max(),
             isOfMass: timedOut.contains(where: \.response.isOfMassTimeout),
-            isConfirmed: allHeard.allSatisfy {
+            isConfirmed: findings.allSatisfy {
                 $0.isRecent(since: since) && $0.asked >= askedFrom
             })
     }
@@ -218,7 +218,7 @@ struct IndirectChecker {
         let isOpen =
             !round.isComplete || entry.timeout != nil || entry.hasUnconfirmedReport
             || entry.port?.status ?? .passing != .passing || round.statuses.contains(.pending)
-            || round.allHeard.contains(where: \.isUnanswered)
+            || round.findings.contains(where: \.isUnanswered)
         // A node of another zone can answer only from a suspicion of its own.
         let isRelay = isAsked(index, at: view.time) && !view.roster.panel(of: entry).hasThisNode
         if !isOpen, !isRelay { suspicions[index] = nil }

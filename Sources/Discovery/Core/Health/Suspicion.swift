@@ -1,6 +1,6 @@
 /// What other nodes have said of an instance whose state is in question.
 struct Suspicion {
-    struct Heard {
+    struct Finding {
         /// host:port.
         let node: String
         let response: IndirectCheckResponse
@@ -47,7 +47,7 @@ struct Suspicion {
     /// The greatest status of each check; none until the first round.
     private(set) var statuses: [CheckStatus] = []
     private(set) var agreement: Agreement?
-    private var allHeard: [Heard] = []
+    private var findings: [Finding] = []
 
     init(at now: Instant) { lastChange = now }
 
@@ -66,17 +66,17 @@ struct Suspicion {
         agreement?.isConfirmed = false
     }
 
-    func heard(of member: Roster.Member) -> Heard? {
-        allHeard.first { $0.node == member.address }
+    func finding(of member: Roster.Member) -> Finding? {
+        findings.first { $0.node == member.address }
     }
 
-    mutating func add(_ heard: Heard) {
-        allHeard.removeAll { $0.node == heard.node }
-        allHeard.append(heard)
+    mutating func add(_ finding: Finding) {
+        findings.removeAll { $0.node == finding.node }
+        findings.append(finding)
     }
 
     /// What a node has said before it went away means nothing when it returns.
     mutating func forgetAll(but members: [Roster.Member]) {
-        allHeard.removeAll { heard in !members.contains { $0.address == heard.node } }
+        findings.removeAll { finding in !members.contains { $0.address == finding.node } }
     }
 }

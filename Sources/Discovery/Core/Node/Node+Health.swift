@@ -165,16 +165,14 @@ extension Node {
         let hasResigned = hasResigned()
         for (position, request) in requests.enumerated() {
             let slot = registry.find(request.key)
-            guard
-                var checkResponse = checks.checkIndirectly(
-                    request, about: slot, leases.heartbeats, at: step.now)
-            else { continue }
+            let new = checks.checkIndirectly(request, about: slot, leases.heartbeats, at: step.now)
+            guard var response = new else { continue }
             // Pauses spoil each time-out here, so the asking node would wait for ever.
-            if hasResigned, !checkResponse.isRecent || checkResponse.statuses.contains(.pending) {
-                checkResponse = IndirectCheckResponse()
+            if hasResigned, !response.isRecent || response.statuses.contains(.pending) {
+                response = IndirectCheckResponse()
             }
-            checkResponse.request = UInt32(position)
-            responses.append(checkResponse)
+            response.request = UInt32(position)
+            responses.append(response)
         }
         carryOutCheckActions(in: &step)
         return responses

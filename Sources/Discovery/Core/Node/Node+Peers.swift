@@ -43,13 +43,12 @@ extension Node {
             return cluster.askToCheck(.zoneResults(query), size: 0, at: peer, in: &step)
         }
         guard checks.hasRequests(for: address),
-            let checkRequests = checks.nextRequests(
+            let requests = checks.nextRequests(
                 to: address, bytesMax: cluster.checkRequestBytes(to: peer, at: now),
-                leases.heartbeats,
-                at: now)
+                leases.heartbeats, at: now)
         else { return }
-        let size = checkRequests.reduce(0) { $0 + $1.sizeEstimate }
-        cluster.askToCheck(.checkRequests(checkRequests), size: size, at: peer, in: &step)
+        let size = requests.reduce(0) { $0 + $1.sizeEstimate }
+        cluster.askToCheck(.checkRequests(requests), size: size, at: peer, in: &step)
     }
 
     mutating func noteMembers(after departures: Cluster.Departures, at moment: Moment) {
