@@ -26,7 +26,7 @@ struct PeerTests {
     private static let now = TestNode.start.monotonic
 
     private final class Subject {
-        var peer = Peer(number: 1, address: "d2", zone: "sh001", isConfigured: true, at: now)
+        var peer = Peer(number: 1, address: "d2", zone: "sh001", isConfigured: true, syncDue: now)
 
         @discardableResult
         func happen(_ event: Event, at now: Instant = PeerTests.now) -> Peer.Transition? {
@@ -161,7 +161,8 @@ struct PeerTests {
     }
 
     @Test func `a peer that is neither configured nor announced has left`() {
-        var peer = Peer(number: 1, address: "d2", zone: "sh001", isConfigured: false, at: Self.now)
+        var peer = Peer(
+            number: 1, address: "d2", zone: "sh001", isConfigured: false, syncDue: Self.now)
         peer.announced = 5
         _ = peer.answered(as: NodeID(2), own: Self.own, at: Self.now)
         #expect(peer.isMember && peer.keepsChanges)

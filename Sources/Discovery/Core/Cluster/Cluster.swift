@@ -75,8 +75,7 @@ struct Cluster {
         peers.append(
             Peer(
                 number: lastNumber, address: address, zone: zone, isConfigured: isConfigured,
-                at: now))
-        peers[peers.count - 1].link = PeerLink(settings)
+                link: PeerLink(settings), syncDue: now))
         return peers.count - 1
     }
 

@@ -104,14 +104,6 @@ struct Peer {
     /// The shortest pause between two syncs, except within a round.
     private static let syncPause = 100 * TimeSpan.millisecond
 
-    init(number: UInt32, address: String, zone: String, isConfigured: Bool, at now: Instant) {
-        self.number = number
-        self.address = address
-        self.zone = zone
-        self.isConfigured = isConfigured
-        syncDue = now
-    }
-
     var isReachable: Bool { state == .reachable }
 
     /// Whether the last call has failed.

@@ -219,8 +219,6 @@ struct OverduePort {
     private(set) var status = CheckStatus.unable
     private(set) var refusal: CheckedInstance.Report?
 
-    init(hasLeaseEnded: Bool) { self.hasLeaseEnded = hasLeaseEnded }
-
     /// A refusal lasts through time-outs, until a connection is accepted.
     mutating func take(_ new: CheckStatus, refusal: CheckedInstance.Report) {
         if new == .passing || (new == .unable && status != .failing) {

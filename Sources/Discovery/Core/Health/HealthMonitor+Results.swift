@@ -228,7 +228,9 @@ extension HealthMonitor {
         guard let agreement = indirect[index]?.agreement else { return }
         // All nodes show the same reason, also those that read it in a log and confirm nothing.
         if entry.isOut, agreement.isConfirmed || follower(of: entry)?.isDown(entry) == true {
-            decide(.init(index, .out, began: timeout.began, isOfMass: timeout.isOfMass), in: &step)
+            let decision = TimeoutReview.Decision(
+                index: index, listing: .out, began: timeout.began, isOfMass: timeout.isOfMass)
+            decide(decision, in: &step)
         }
         guard agreement.isConfirmed, entry.isOwnCheck,
             let majority = roster.majoritySince(in: entry.zone)

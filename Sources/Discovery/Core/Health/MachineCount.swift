@@ -52,9 +52,6 @@ struct MachineCount {
             } else {
                 isLateHere()
             }
-        result.add(
-            .init(
-                zone: entry.zone, machine: entry.machine, caller: entry.caller,
-                timesOut: agreement != nil, isLate: isLate))
+        result.add(entry, timesOut: agreement != nil, isLate: isLate)
     }
 }

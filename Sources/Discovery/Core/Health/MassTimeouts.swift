@@ -8,17 +8,6 @@
 /// A service that accepts a connection but never responds counts as a time-out too, because a
 /// sidecar proxy accepts without its destination.
 struct MassTimeouts {
-    /// What one instance adds to the count.
-    struct Sample {
-        let zone: UInt64
-        /// As in `CheckedInstance`.
-        let machine: UInt64
-        let caller: UInt64
-        let timesOut: Bool
-        /// Whether an answer or a heartbeat is outstanding; nil without news of either.
-        let isLate: Bool?
-    }
-
     /// The machines of one zone.
     fileprivate struct Tally {
         var machines = 0
@@ -100,18 +89,19 @@ extension MassTimeouts {
         private var machines: [Place: Machine] = [:]
         private var callers: [Place: Tally] = [:]
 
-        mutating func add(_ sample: Sample) {
-            let place = Place(zone: sample.zone, address: sample.machine)
+        /// `isLate`: whether an answer or a heartbeat is outstanding; nil without news of either.
+        mutating func add(_ entry: CheckedInstance, timesOut: Bool, isLate: Bool?) {
+            let place = Place(zone: entry.zone, address: entry.machine)
             let old = machines[place]
             var machine = old ?? Machine()
-            machine.timeouts += sample.timesOut ? 1 : -1
-            machine.late += sample.isLate.map { $0 ? 1 : -1 } ?? 0
-            machine.caller = max(machine.caller, sample.caller)
+            machine.timeouts += timesOut ? 1 : -1
+            machine.late += isLate.map { $0 ? 1 : -1 } ?? 0
+            machine.caller = max(machine.caller, entry.caller)
             machines[place] = machine
-            var tally = zones.removeValue(forKey: sample.zone) ?? Tally()
-            if let old { count(old, in: sample.zone, &tally, by: -1) }
-            count(machine, in: sample.zone, &tally, by: 1)
-            zones[sample.zone] = tally
+            var tally = zones.removeValue(forKey: entry.zone) ?? Tally()
+            if let old { count(old, in: entry.zone, &tally, by: -1) }
+            count(machine, in: entry.zone, &tally, by: 1)
+            zones[entry.zone] = tally
         }
 
         private mutating func count(

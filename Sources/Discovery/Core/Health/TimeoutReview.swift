@@ -10,10 +10,6 @@ struct TimeoutReview {
         let began: Instant
         let isOfMass: Bool
 
-        init(_ index: Int, _ listing: Timeout.Listing, began: Instant, isOfMass: Bool) {
-            (self.index, self.listing, self.began) = (index, listing, began)
-            self.isOfMass = isOfMass
-        }
     }
 
     /// An instance that times out, with what is known of that.
@@ -347,7 +343,8 @@ struct TimeoutReview {
             let isTTL = one.entry.checks[timeout.check].kind == .ttl
             if !mayHurry || !isTTL || now - since > Self.briefly { listing = .rechecking }
         }
-        return Decision(one.index, listing, began: one.began, isOfMass: one.isOfMass)
+        return Decision(
+            index: one.index, listing: listing, began: one.began, isOfMass: one.isOfMass)
     }
 }
 
