@@ -45,7 +45,7 @@ extension Cluster {
     }
 
     private func members(lacking needed: Capabilities) -> [Peer] {
-        others.map { peers[$0] }.filter { $0.isMember && $0.lacks(needed) }
+        otherPeers.filter { $0.isMember && $0.lacks(needed) }
     }
 
     /// Whether such a node of an earlier release runs. At bilibili nodes it brings back the
@@ -100,7 +100,7 @@ extension Cluster {
         var report = report
         let rejecting = report.untold
         (report.told, report.untold) = ([address], [])
-        for peer in others.map({ peers[$0] })
+        for peer in otherPeers
         where peer.isMember
             && !(report is TrafficReport && peer.lacks(Capabilities(keeping: report.keys[0])))
         {

@@ -44,7 +44,7 @@ extension Cluster {
 
     /// The nodes that can make checks. `own`: nil unless this node is among them.
     func checkers(own: Roster.Steadiness?) -> Roster.Nodes {
-        let ownZone = Roster.zone(zone.utf8.span)
+        let ownZone = Roster.zone(zone)
         var nodes = Roster.Nodes(sizes: [ownZone: 1])
         nodes.isAlone = peers.allSatisfy { $0.state == .thisNode }
         if let own {
@@ -54,7 +54,7 @@ extension Cluster {
                     callsThisNode: true,
                     steadiness: own))
         }
-        let able = others.map { peers[$0] }.filter { !$0.gaps.contains(.health) }
+        let able = otherPeers.filter { !$0.gaps.contains(.health) }
         // Nodes that return together stay together. Otherwise the first to settle would push the
         // others out for a moment, and each such change starts the wait for time-outs anew.
         func isSpare(_ peer: Peer) -> Bool {
@@ -65,7 +65,7 @@ extension Cluster {
                 }
         }
         for peer in able {
-            let zone = Roster.zone(peer.zone.utf8.span)
+            let zone = Roster.zone(peer.zone)
             nodes.sizes[zone, default: 0] += 1
             guard peer.isReachable, let id = peer.node else { continue }
             // Each return of a flapping node would put off all decisions about time-outs.
@@ -76,10 +76,7 @@ extension Cluster {
                     checksIndirectly: peer.checksIndirectly,
                     callsThisNode: !peer.cannotReachThisNode, steadiness: steadiness(of: peer),
                     hasZoneResultLog: peer.capabilities.contains(.summary),
-                    unreachableZones: (peer.linkReport?.unreachableZones ?? []).map {
-                        Roster.zone($0.utf8.span)
-                    }
-                ))
+                    unreachableZones: peer.linkReport?.unreachableZones.map(Roster.zone) ?? []))
         }
         return nodes
     }

@@ -109,9 +109,7 @@ extension Cluster {
     ) -> Departures {
         setSettings(new)
         let former = peers.filter(\.isConfigured).map(\.number)
-        for node in new.configured {
-            add(node.address, zone: node.zone, isConfigured: true, at: step.now)
-        }
+        addSeeds(at: step.now)
         for (index, peer) in peers.enumerated() {
             let node = new.configured.first { $0.address == peer.address }
             peers[index].isConfigured = node != nil

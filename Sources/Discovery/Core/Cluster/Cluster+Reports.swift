@@ -2,7 +2,7 @@
 extension Cluster {
     /// `/nodes`: this node and the others, and whether they are reachable.
     func nodes(ofAllZones: Bool) -> [NodeEntry] {
-        let listed = others.map { peers[$0] }.filter { ofAllZones || $0.zone == zone }
+        let listed = otherPeers.filter { ofAllZones || $0.zone == zone }
         return [NodeEntry(address: address, status: 0, zone: zone)]
             + listed.map { peer in
                 // A node that has not been called yet counts as reachable.

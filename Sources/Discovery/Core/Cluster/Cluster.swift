@@ -41,7 +41,7 @@ struct Cluster {
         addSeeds(at: now)
     }
 
-    private mutating func addSeeds(at now: Instant) {
+    mutating func addSeeds(at now: Instant) {
         for node in settings.configured {
             add(node.address, zone: node.zone, isConfigured: true, at: now)
         }
@@ -212,7 +212,7 @@ struct Cluster {
         }
         .map { name in
             LostZones.Unreached(
-                zone: Roster.zone(name.utf8.span),
+                zone: Roster.zone(name),
                 wasNeverReached: !reporters.isEmpty
                     && peers.allSatisfy { $0.zone != name || $0.lastAnswered == nil })
         }

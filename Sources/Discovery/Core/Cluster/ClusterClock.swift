@@ -84,15 +84,12 @@ struct ClusterClock {
         let middle = isLowNearer ? low : high
         let isConfirmed = leads.contains { $0.subtractingSaturated(middle).magnitude <= errorMax }
         isUnsettled = isStarting || !isConfirmed
-        let former = correction
-        correction = middle > errorMax || middle < -errorMax ? middle : .zero
+        let new = middle > errorMax || middle < -errorMax ? middle : .zero
         // Small changes are ignored: responses take a while to arrive, and tell the time in whole
         // seconds.
-        let change = correction.subtractingSaturated(former)
-        if change.magnitude < .minute {
-            correction = former
-            return false
-        }
+        let change = new.subtractingSaturated(correction)
+        if change.magnitude < .minute { return false }
+        correction = new
         return true
     }
 }

@@ -86,10 +86,7 @@ struct ConsumerTable {
         guard let entry = entries[place].take() else { return }
         places[identity(of: entry.consumer)] = nil
         vacant.append(place)
-        for quota in quotas(of: entry) {
-            let left = usage[quota.key, default: 0] - entry.cost
-            usage[quota.key] = left > 0 ? left : nil
-        }
+        for quota in quotas(of: entry) { usage.add(-entry.cost, to: quota.key) }
     }
 
     /// Removes the entries that are a day old, and stopped ones of a quota that is nearly full.

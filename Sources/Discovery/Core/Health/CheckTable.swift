@@ -57,7 +57,7 @@ struct CheckTable {
     private var headerBytes = 0
 
     init(id: NodeID, zone: String, hashSeed: UInt64) {
-        (hash, ownZone) = (ByteHash(seed: hashSeed), Roster.zone(zone.utf8.span))
+        (hash, ownZone) = (ByteHash(seed: hashSeed), Roster.zone(zone))
         zoneResults = ZoneResultLog(id: id)
     }
 

@@ -277,7 +277,7 @@ struct HealthMonitor {
     }
 
     mutating func noteForgottenNode(in zone: String) {
-        roster.noteForgotten(in: Roster.zone(zone.utf8.span))
+        roster.noteForgotten(in: Roster.zone(zone))
     }
 
     /// Each node chooses by itself. While nodes disagree on who is reachable, an instance may have

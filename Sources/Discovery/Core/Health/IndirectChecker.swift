@@ -376,10 +376,9 @@ struct IndirectChecker {
     }
 
     /// What the nodes of the instance's zone have said to this one, for a node that reaches none.
-    mutating func relayedResponse(on index: Int, _ entry: CheckedInstance, at now: Instant)
+    func relayedResponse(on index: Int, _ entry: CheckedInstance, at now: Instant)
         -> IndirectCheckResponse
     {
-        suspect(index, at: now)
         guard let suspicion = suspicions[index], !suspicion.statuses.isEmpty else {
             return IndirectCheckResponse(
                 statuses: entry.checks.map { _ in .pending }, isRecent: false)

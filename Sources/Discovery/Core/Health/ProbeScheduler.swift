@@ -126,10 +126,7 @@ struct ProbeScheduler<Item> {
     mutating func end(_ id: UInt64) -> Item? {
         guard let flight = flights.removeValue(forKey: id) else { return nil }
         sockets -= flight.sockets
-        if let target = flight.target {
-            let left = flightsByTarget[target, default: 1] - 1
-            flightsByTarget[target] = left == 0 ? nil : left
-        }
+        if let target = flight.target { flightsByTarget.add(-1, to: target) }
         return flight.item
     }
 

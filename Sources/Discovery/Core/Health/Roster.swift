@@ -69,6 +69,7 @@ struct Roster {
     init(ownID: NodeID, now: Instant) { (self.ownID, all) = (ownID, Group(changed: now)) }
 
     static func zone(_ name: Span<UInt8>) -> UInt64 { ByteHash.common.wide(name) }
+    static func zone(_ name: String) -> UInt64 { zone(name.utf8.span) }
 
     mutating func update(_ nodes: Nodes, at now: Instant) {
         let (new, sizes) = (nodes.members, nodes.sizes)

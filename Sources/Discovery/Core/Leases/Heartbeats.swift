@@ -7,6 +7,9 @@ struct Heartbeats {
         var isTracked = false
         /// Whether the client has called this node, and not a peer.
         var isHere = false
+
+        @inline(__always)
+        func age(at now: Instant) -> TimeSpan { isTracked ? max(.zero, now - time) : .zero }
     }
 
     /// A renewal that a peer sends back looks later by its time under way.
@@ -25,10 +28,7 @@ struct Heartbeats {
 
     /// Zero for a slot that is not tracked.
     @inline(__always)
-    func age(of slot: Slot, at now: Instant) -> TimeSpan {
-        let heartbeat = self[slot]
-        return heartbeat.isTracked ? max(.zero, now - heartbeat.time) : .zero
-    }
+    func age(of slot: Slot, at now: Instant) -> TimeSpan { self[slot].age(at: now) }
 
     mutating func track(_ slot: Slot, from time: Instant, isHere: Bool) {
         while heartbeats.count <= Int(slot) { heartbeats.append(Heartbeat()) }
@@ -49,8 +49,7 @@ struct Heartbeats {
     }
 
     func age(of slot: Slot, check: Int, at now: Instant) -> TimeSpan {
-        let heartbeat = self[slot, check: check]
-        return heartbeat.isTracked ? max(.zero, now - heartbeat.time) : .zero
+        self[slot, check: check].age(at: now)
     }
 
     /// One for each check; none unless the checks are renewed one by one.

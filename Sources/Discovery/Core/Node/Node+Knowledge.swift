@@ -49,11 +49,9 @@ extension Node {
     }
 
     private mutating func confirmOwnStore() {
-        guard case .unconfirmed(_, isOwn: true) = restoration.knowledge, restoration.refusal == nil
-        else {
-            return
+        if case .unconfirmed(_, isOwn: true) = restoration.knowledge, restoration.refusal == nil {
+            restoration.knowledge = .loaded
         }
-        restoration.knowledge = .loaded
     }
 
     private mutating func confirm(by peer: Lineage) {

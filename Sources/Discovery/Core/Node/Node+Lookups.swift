@@ -56,11 +56,7 @@ extension Node {
 
     /// The services that the machine has with the ID, one for each app.
     package mutating func namesakes(of query: IDQuery) -> [Instance] {
-        var instances: [Instance] = []
-        for slot in registry.namesakes(registry.search(for: query, in: settings.zone)) {
-            instances.append(registry[slot])
-        }
-        return instances
+        registry.namesakes(registry.search(for: query, in: settings.zone)).map { registry[$0] }
     }
 
     private mutating func absentKeys(
@@ -118,11 +114,8 @@ extension Node {
     mutating func applyCancelByID(_ key: InstanceKey, in step: inout Step) {
         guard settings.isHealthAware, let query = IDTombstone.query(of: key) else { return }
         let search = registry.search(for: query, in: settings.zone)
-        var keys: [InstanceKey] = []
-        for slot in registry.allServices(search, isLocal: false, { _ in true }) {
-            keys.append(registry[slot].key)
-        }
-        for key in keys {
+        let slots = registry.allServices(search, isLocal: false) { _ in true }
+        for key in slots.map({ registry[$0].key }) {
             guard let held = registry.instance(key),
                 var cancel = cancelByID(of: key, held.content, at: step.now)
             else { continue }

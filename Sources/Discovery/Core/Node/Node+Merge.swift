@@ -85,8 +85,7 @@ extension Node {
         let held = registry[slot]
         if !state.heartbeatAges.isEmpty, Declarations(state.content).checks == held.declared.checks
         {
-            var ages: [TimeSpan?] = []
-            for age in state.heartbeatAges { ages.append(step.aged(age)) }
+            let ages: [TimeSpan?] = state.heartbeatAges.map { step.aged($0) }
             noteHeartbeats(of: slot, ages: ages, in: &step)
         }
         return checks.merge(state, into: slot, held: held.content, isNew: false, in: &step)

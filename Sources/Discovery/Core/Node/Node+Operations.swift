@@ -21,19 +21,14 @@ extension Node {
         case .rules(let app):
             step.respond(to: id, .rules(trafficRules(of: app, at: step.moment)))
         case .examine(let examination):
-            let outcome = examine(examination, in: step)
-            step.respond(to: id, outcome)
+            step.respond(to: id, examine(examination, in: step))
         case .query(let query):
             guard let outcome = watches.run(query, id, batch, &registry, in: &step) else { return }
             step.respond(to: id, outcome)
         case .nodes(let ofAllZones):
             step.respond(to: id, .nodes(cluster.nodes(ofAllZones: ofAllZones)))
-        case .drains:
-            let drains = listDrains(in: &step)
-            step.respond(to: id, .drains(drains))
-        case .status:
-            let facts = facts(step.journal.statistics, at: step.moment)
-            step.respond(to: id, .status(facts))
+        case .drains: step.respond(to: id, .drains(listDrains(in: &step)))
+        case .status: step.respond(to: id, .status(facts(step.journal.statistics, at: step.moment)))
         case .why(let query): workQueues.questions.add(.why(query), for: id, of: batch)
         case .consumers(let query): workQueues.questions.add(.consumers(query), for: id, of: batch)
         case .events(let query):

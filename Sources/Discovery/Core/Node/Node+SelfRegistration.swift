@@ -23,15 +23,11 @@ extension Node {
         let appKey = watches.nodesAppKey.packed
         let app = registry.ensureApp(appKey.span)
         removals.forgetCancel(of: own.key)
+        let spec = InstanceSpec(state.content, state.status)
         if let slot = own.slot {
-            commit(
-                .write(
-                    record, state, InstanceSpec(state.content, state.status),
-                    servingSince: state.upSince), to: slot,
-                in: &step)
+            commit(.write(record, state, spec, servingSince: state.upSince), to: slot, in: &step)
         } else {
-            let slot = insert(
-                record, state, InstanceSpec(state.content, state.status), into: app, in: &step)
+            let slot = insert(record, state, spec, into: app, in: &step)
             own.noteRegistered(at: slot, now: step.now)
         }
         publish(app, version: version, in: &step)

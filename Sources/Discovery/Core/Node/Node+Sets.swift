@@ -33,6 +33,8 @@ extension Node {
     private enum Plans {
         case made([Plan])
         case refused(Outcome)
+
+        static func invalid(_ message: String) -> Plans { .refused(.refused(.invalid, message)) }
     }
 
     private mutating func plans(for request: SetRequest, _ cost: inout Int, in step: borrowing Step)
@@ -42,13 +44,11 @@ extension Node {
         var named: Set<Slot> = []
         for change in request.changes {
             guard let slot = registry.find(change.key) else {
-                return .refused(
-                    .refused(
-                        .invalid, "hostname \(change.hostname) is not registered in this zone"))
+                return .invalid("hostname \(change.hostname) is not registered in this zone")
             }
             if slot == own.slot { return .refused(.ownInstance) }
             guard named.insert(slot).inserted else {
-                return .refused(.refused(.invalid, "hostname \(change.hostname) is given twice"))
+                return .invalid("hostname \(change.hostname) is given twice")
             }
             let old = registry[slot]
             if change.basis ?? old.version != old.version { return .refused(.changedMeanwhile) }
@@ -61,18 +61,14 @@ extension Node {
                 cost += old.content.metadataSize.entries * WorkQueues.bytesPerLookUp
             }
             guard cost <= Node.setCostMax else {
-                return .refused(
-                    .refused(
-                        .invalid,
-                        "these hosts have too much metadata for one request: send fewer hosts"))
+                return .invalid(
+                    "these hosts have too much metadata for one request: send fewer hosts")
             }
             guard var content = merge(change.metadata, into: old.content) else {
                 let (bytes, entries) = (settings.metadataBytesMax, NodeSettings.metadataEntriesMax)
-                return .refused(
-                    .refused(
-                        .invalid,
-                        "metadata may have at most \(bytes) bytes and \(entries) entries, "
-                            + "together with what is stored already"))
+                return .invalid(
+                    "metadata may have at most \(bytes) bytes and \(entries) entries, "
+                        + "together with what is stored already")
             }
             content = content.withoutDrainMark.withOwnWeight
             if request.sender.isClient, case .merged = change.metadata {
@@ -85,7 +81,7 @@ extension Node {
             let version = step.nextVersion(after: old.version)
             if request.sender.isClient, !giveActions(change, at: slot, version: version, to: &state)
             {
-                return .refused(.refused(.invalid, "metadata leaves no room for operator actions"))
+                return .invalid("metadata leaves no room for operator actions")
             }
             let spec = settings.spec(of: old.key, state)
             if request.sender.isClient,

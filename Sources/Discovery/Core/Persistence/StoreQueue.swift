@@ -52,11 +52,14 @@ struct StoreQueue {
 
     // MARK: Queueing
 
-    mutating func append(_ key: InstanceKey, waiting: [UInt64] = [], since: Instant) {
+    mutating func append(
+        _ key: InstanceKey, as priority: Outbox.Priority = .registration, waiting: [UInt64] = [],
+        since: Instant
+    ) {
         if key.isRule {
             rules.append(key, waiting: waiting, since: since)
         } else {
-            outbox.append(key, waiting: waiting, since: since)
+            outbox.append(key, as: priority, waiting: waiting, since: since)
         }
     }
 
@@ -77,13 +80,7 @@ struct StoreQueue {
         contentsOf keys: [InstanceKey], as priority: Outbox.Priority = .registration, since: Instant
     ) {
         outbox.reserve(adding: keys.count)
-        for key in keys {
-            if key.isRule {
-                rules.append(key, since: since)
-            } else {
-                outbox.append(key, as: priority, since: since)
-            }
-        }
+        for key in keys { append(key, as: priority, since: since) }
     }
 
     /// Forgets the waiting keys, because everything is written again. Operators go on waiting.
