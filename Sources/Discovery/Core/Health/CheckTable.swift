@@ -159,9 +159,8 @@ struct CheckTable {
         guard new.state != old.state || (new.probing == .fails && old.probing != .fails) else {
             return nil
         }
-        let (shown, reason) = (
-            new.state == .passing ? nil : new.health, new.health?.reason ?? .none
-        )
+        let shown = new.state == .passing ? nil : new.health
+        let reason = new.health?.reason ?? .none
         if let report = new.accepted?.health, report != old.accepted?.health {
             return Health(new.state, reason: reason, observer: report.observer, since: report.since)
         }

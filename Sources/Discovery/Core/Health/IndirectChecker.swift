@@ -384,9 +384,8 @@ struct IndirectChecker {
                 statuses: entry.checks.map { _ in .pending }, isRecent: false)
         }
         var response = entry.blankResponse(at: now)
-        (response.statuses, response.reason) = (
-            suspicion.statuses, suspicion.agreement?.reason ?? .none
-        )
+        response.statuses = suspicion.statuses
+        response.reason = suspicion.agreement?.reason ?? .none
         response.isRecent =
             suspicion.agreement.map { $0.isConfirmed && entry.isOut } ?? !entry.hasUnconfirmedReport
         return response

@@ -302,9 +302,8 @@ struct TimeoutReview {
         var (members, probed): ([FailOpen.Member], [(index: Int, answered: Instant)]) = ([], [])
         // An instance that a traffic rule keeps out relieves no other instance.
         for member in app.zones.lazy.flatMap(\.members) where member.instance.exclusion == nil {
-            let (instance, slot, standing) = (
-                member.instance, member.slot, member.instance.standing
-            )
+            let (instance, slot) = (member.instance, member.slot)
+            let standing = instance.standing
             var heard: Instant?
             if let isMember = isMember[slot] {
                 if !isMember || standing == .withdrawn { continue }

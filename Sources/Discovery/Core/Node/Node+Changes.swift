@@ -71,9 +71,8 @@ extension Node {
             legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
         case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
         case .check(let health, let isPastRemoveAfter, _):
-            (draft.conditions.check, draft.conditions.isPastRemoveAfter) = (
-                health, isPastRemoveAfter
-            )
+            draft.conditions.check = health
+            draft.conditions.isPastRemoveAfter = isPastRemoveAfter
             draft.projection.isOut = false
         case .machine(let machine, _): draft.conditions.machine = machine
         case .supersession(let isOn): draft.conditions.isSuperseded = isOn

@@ -15,9 +15,8 @@ extension Node {
     mutating func lineage(in step: borrowing Step) -> Lineage {
         var lineage = Lineage()
         lineage.forgottenUntil = forgottenUntil(in: step)
-        (lineage.formerName, lineage.lacksHistory) = (
-            restoration.formerName, !restoration.hasHistory
-        )
+        lineage.formerName = restoration.formerName
+        lineage.lacksHistory = !restoration.hasHistory
         lineage.unconfirmed = restoration.knowledge.unconfirmed
         return lineage
     }

@@ -6,9 +6,8 @@ extension Node {
     ) -> LookupResult {
         var result = LookupResult()
         result.isComplete = !watches.readiness.isProtected && !cluster.address.isEmpty
-        (result.hasUnreachablePeer, result.wall) = (
-            cluster.hasUnreachablePeer, cluster.wall(at: pauses.lastStep)
-        )
+        result.hasUnreachablePeer = cluster.hasUnreachablePeer
+        result.wall = cluster.wall(at: pauses.lastStep)
         var slots: [Slot] = []
         switch lookup {
         case .app(let keys):

@@ -62,9 +62,8 @@ extension Node {
     ) {
         let node = registry.slots(of: name, in: watches.nodesAppKey).first
         let address = node.flatMap { registry[$0].content.unpacked.addrs.first }
-        let (host, machines) = (
-            address.flatMap { URLParts($0)?.host } ?? name[...], registry.machines
-        )
+        let host = address.flatMap { URLParts($0)?.host } ?? name[...]
+        let machines = registry.machines
         result.machine = Array(host)
         let slots =
             machines.services(of: host, env: env) + machines.records(of: host, env: env)

@@ -169,9 +169,8 @@ extension Node {
         (reply.refused, reply.isStuttering) = (changes.unreadable, pauses.isStuttering)
         cluster.describeLinks(in: &reply, at: step.now)
         if !checks.isEmpty { reply.missed = cluster.missedAddresses }
-        (reply.lineage, reply.lacksRemovals) = (
-            lineage(in: step), restoration.knowledge.wantsTombstones
-        )
+        reply.lineage = lineage(in: step)
+        reply.lacksRemovals = restoration.knowledge.wantsTombstones
         if !changes.isPing, changes.lineage == nil { reply.lineage.formerName = nil }
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.

@@ -28,9 +28,8 @@ extension Node {
     ) -> Outcome? {
         let key = record.key
         let packed = key.packed.span
-        let (appKey, zone) = (
-            packed.extracting(key.application.range), packed.extracting(key.zone.range)
-        )
+        let appKey = packed.extracting(key.application.range)
+        let zone = packed.extracting(key.zone.range)
         let known = registry.findApp(appKey)
         if let rejection = rejectForMemory(in: &step) { return rejection }
         if let rejection = rejectForCount(in: known, zone: zone, &step) { return rejection }
