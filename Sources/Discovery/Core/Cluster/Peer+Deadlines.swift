@@ -8,9 +8,7 @@ extension Peer {
 
     mutating func nextDue(
         _ settings: ClusterSettings, _ startupSync: StartupSync, from zone: String
-    )
-        -> Instant?
-    {
+    ) -> Instant? {
         if round?.records.isEmpty == false || resends.isGathering { return .min }
         return earlier(syncDue(settings, startupSync), batchDue(settings, from: zone))
     }

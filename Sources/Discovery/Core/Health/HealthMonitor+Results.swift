@@ -308,9 +308,7 @@ extension DirectChecker {
     /// Whether other nodes should ask about the instance, because of what this node finds.
     fileprivate func alarms(
         about index: Int, _ entry: CheckedInstance, _ view: IndirectChecker.View
-    )
-        -> Bool
-    {
+    ) -> Bool {
         entry.isOut
             || response(on: index, entry, since: .min, view.heartbeats, at: view.time).statuses
                 .contains(where: entry.raisesSuspicion)

@@ -162,9 +162,7 @@ struct IndirectChecker {
     /// Puts together what the nodes have said. `own`: this node's check statuses since `runsSince`.
     mutating func weigh(
         _ index: Int, _ entry: CheckedInstance, own: IndirectCheckResponse, _ view: View
-    )
-        -> Round?
-    {
+    ) -> Round? {
         guard var suspicion = suspicions[index] else { return nil }
         let (since, now) = (runsSince(index, entry, view), view.time)
         let peers = view.roster.panel(of: entry).members.filter { $0.id != view.roster.ownID }
@@ -228,9 +226,7 @@ struct IndirectChecker {
     /// about it. `members`: the nodes that are asked, or told of the suspicion.
     mutating func proceed(
         _ index: Int, _ entry: CheckedInstance, with members: [Roster.Member], _ view: View
-    )
-        -> Bool
-    {
+    ) -> Bool {
         let now = view.time
         guard let suspicion = suspicions[index] else {
             guard let end = askedUntil[index], now < end else {
