@@ -19,6 +19,9 @@ package struct ServerAddress: Sendable, Equatable, CustomStringConvertible {
         self.port = port
     }
 
+    /// Where a node listens, and where commands call it, unless they are told otherwise.
+    package static let defaultNode = ServerAddress(host: "127.0.0.1", port: 7171)
+
     /// Reads `host:port`. `:7171` means every address, as it does for bilibili nodes. Nil when it
     /// is anything else.
     package init?(_ text: String) {

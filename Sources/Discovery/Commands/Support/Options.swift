@@ -30,7 +30,7 @@ struct NodeOptions: ParsableArguments {
         get throws(CommandFailure) {
             let variable = server == nil ? DeprecatedUsage.nodesVariable() : nil
             return try NodeOptions.addresses(
-                server ?? variable?.value ?? "127.0.0.1:7171",
+                server ?? variable?.value ?? "\(ServerAddress.defaultNode)",
                 of: "--server or \(variable?.name ?? Aliases.nodesVariable.new)")
         }
     }

@@ -5,7 +5,7 @@ final class Shaping: Sendable {
         /// The own weight.
         var weight = Balancing.weightUsual
         var subset = 0
-        var step = ZoneShape.warm
+        var step = SplitWeights.warm
         /// Whether a later tick changes the step.
         var isWarming = false
         /// See `ShapedWeight.isOfBase`.
@@ -50,11 +50,11 @@ struct AppShape {
     /// Another factor changes all weights, so only an overflow at clients leads to a smaller
     /// factor.
     static let units: [Int64] = [100, 10]
-    /// A larger app gets coarse weights; see `ZoneShape.isCoarse`.
+    /// A larger app gets coarse weights; see `SplitWeights.isCoarse`.
     static let exactInstancesMax = 1_024
 
     /// A shape for each zone of the app, with one member for each cohort.
-    let zones: [ZoneShape]
+    let zones: [SplitWeights]
     /// Whether the next tick of the warm-up changes the step of an instance.
     let isWarming: Bool
 
@@ -78,26 +78,26 @@ struct AppShape {
         zones = cohorts.map { zone in
             let members = zone.members.map { cohort, count in
                 let (place, exclusion) = (cohort.place, exclusions.rule(excluding: cohort))
-                return ZoneShape.Member(
+                return SplitWeights.Member(
                     weight: place.weight, subset: place.subset, step: place.step,
                     role: Self.role(cohort.standing, exclusion, failsOpen: failsOpen),
                     count: Int64(count))
             }
-            return ZoneShape(members, percents: percents, isOfLargeApp: isLarge)
+            return SplitWeights(members, percents: percents, isOfLargeApp: isLarge)
         }
     }
 
     /// While an app fails open, all its listed instances count. Otherwise a fault of the network
     /// would send everything to a canary.
     private static func role(_ standing: Standing, _ exclusion: InstanceKey?, failsOpen: Bool)
-        -> ZoneShape.Member.Role
+        -> SplitWeights.Member.Role
     {
         guard standing.isUp else { return .unlisted }
         guard let exclusion else { return standing == .healthy || failsOpen ? .counted : .listed }
         return standing == .healthy && exclusion.isOfSplit ? .excluded : .unlisted
     }
 
-    /// See `ZoneShape.load`. The callers of a zone that the split empties use all other zones.
+    /// See `SplitWeights.load`. The callers of a zone that the split empties use all other zones.
     var load: Int64 {
         let weights = zones.map(\.countedWeight)
         let moved = zip(zones, weights).reduce(0) { $0 + ($1.1 == 0 ? $1.0.excludedWeight : 0) }

@@ -27,7 +27,7 @@ struct ZoneWeight: Equatable {
     /// See `ZoneGroup.listedWeight`.
     let listedWeight: Int64
 
-    /// `capacity`: see `ZoneShape.capacity`.
+    /// `capacity`: see `SplitWeights.capacity`.
     init(
         name: [UInt8], weight: Int64, capacity: Int64 = ZoneGroup.fullCapacity,
         listedWeight: Int64 = 0

@@ -12,7 +12,7 @@ struct WarmUp: Equatable {
     private let since: WallTime
 
     init(window: TimeSpan, since: WallTime, for app: AppKey) {
-        tickLength = window / ZoneShape.warm
+        tickLength = window / SplitWeights.warm
         let offset = ByteHash.common.wide(app.packed.span) % UInt64(tickLength.nanoseconds)
         (origin, self.since) = (WallTime(Int64(offset)), since)
     }
@@ -30,9 +30,9 @@ struct WarmUp: Equatable {
     /// An instance's step, and whether a later tick changes it. A start that lies more than a
     /// window ahead comes from a wrong clock, and counts as warm.
     func step(ofStart start: WallTime, at wall: WallTime) -> (step: Int, changes: Bool) {
-        guard applies(toStart: start, at: wall) else { return (ZoneShape.warm, false) }
+        guard applies(toStart: start, at: wall) else { return (SplitWeights.warm, false) }
         let age = tick(at: wall) - (tick(at: start - .nanosecond) + 1)
-        let warm = Int64(ZoneShape.warm)
+        let warm = Int64(SplitWeights.warm)
         return (Int(age < -warm - 1 ? warm : min(max(0, age), warm)), age < warm)
     }
 

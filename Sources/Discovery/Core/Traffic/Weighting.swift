@@ -15,9 +15,10 @@ final class Weighting: Sendable {
 
     func weight(at place: Shaping.Place, in zone: [UInt8], isListed: Bool = true) -> ShapedWeight {
         guard isListed else { return ShapedWeight(value: 1, isOfBase: place.isOfBase) }
-        let member = ZoneShape.Member(weight: place.weight, subset: place.subset, step: place.step)
+        let member = SplitWeights.Member(
+            weight: place.weight, subset: place.subset, step: place.step)
         let known = shape.names.firstIndex(of: zone).map { shape.zones[$0] }
-        let value = (known ?? ZoneShape([member], percents: shape.shaping.percents))
+        let value = (known ?? SplitWeights([member], percents: shape.shaping.percents))
             .weight(of: member, unit: unit)
         return ShapedWeight(value: value, isOfBase: place.isOfBase, reduced: scale?.scaled(value))
     }
@@ -41,7 +42,8 @@ final class Weighting: Sendable {
         }
         // The smallest numbers would differ for all instances whenever one subset's weight does.
         let divisors = listed.map { _, value, isCoarse in
-            value == 1 ? ZoneShape.grain(of: least) : isCoarse ? ZoneShape.grain(of: value) : value
+            value == 1
+                ? SplitWeights.grain(of: least) : isCoarse ? SplitWeights.grain(of: value) : value
         }
         return WeightScale(reducing: [divisors.reduce(0, commonDivisor)])
     }

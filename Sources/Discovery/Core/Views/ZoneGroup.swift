@@ -39,7 +39,7 @@ struct ZoneGroup: Sendable {
     private(set) var shapedCount: Int32 = 0
     /// The members that nothing but a traffic rule keeps out.
     private(set) var excludedCount: Int32 = 0
-    /// See `ZoneShape.capacity`.
+    /// See `SplitWeights.capacity`.
     var capacity = Int32(Self.fullCapacity)
     /// The `capacity` of a zone without a split and without a new instance.
     static let fullCapacity: Int64 = 1_000

@@ -12,10 +12,10 @@ internal import DiscoveryWire
 struct Configuration: Sendable, Equatable {
     var identity: NodeIdentity
     /// Where the registry is served. Port 0 lets the system choose (tests do).
-    var listen = ServerAddress(host: "127.0.0.1", port: 7171)
+    var listen = ServerAddress.defaultNode
     /// The address that clients and other nodes are told to call. Never a wildcard address. Port 0
     /// stands for the port that `listen` got.
-    var advertise = ServerAddress(host: "127.0.0.1", port: 7171)
+    var advertise = ServerAddress.defaultNode
     /// Where `/metrics`, `/livez` and `/readyz` are served. Nil serves them nowhere. Loopback by
     /// default because they tell a stranger too much.
     var admin: ServerAddress? = ServerAddress(host: "127.0.0.1", port: 7172)

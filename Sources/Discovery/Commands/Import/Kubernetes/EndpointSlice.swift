@@ -59,7 +59,7 @@ struct EndpointSlice {
             let key = ImportKey(
                 app: app, zone: naming.zone(for: endpoint["zone"].text),
                 hostname: naming.hostname(of: pod, in: namespace))
-            let isUp = Self.isUp(endpoint["conditions"])
+            let isUp = PodReadiness.isUp(endpoint["conditions"])
             let machine = endpoint["nodeName"].textIfAny.flatMap { $0.isEmpty ? nil : $0 }
             members.append(
                 (key, Member(ip: ip, ports: ports, machine: machine, isUp: isUp)))
@@ -76,37 +76,5 @@ struct EndpointSlice {
         }
         if object["addressType"].text == "FQDN" { return "it has names instead of IP addresses" }
         return hasPort || object["endpoints"].items.isEmpty ? nil : "its pods have no port"
-    }
-
-    /// With `publishNotReadyAddresses` every pod is `ready`, and only `serving` tells the truth.
-    private static func isUp(_ conditions: JSONTree) -> Bool {
-        let serving = conditions["serving"] == .null ? conditions["ready"] : conditions["serving"]
-        return serving != .boolean(false) && conditions["terminating"] != .boolean(true)
-    }
-}
-
-/// Gives pods their zones and hostnames, by nothing that changes between two starts.
-struct PodNaming {
-    let cluster: String
-    /// By the zone in Kubernetes.
-    var zones: [String: String] = [:]
-    var otherZone: String?
-    /// By namespace.
-    var envs: [String: String] = [:]
-    var otherEnv = ""
-
-    var allEnvs: [String] { Set(envs.values + [otherEnv]).sorted() }
-
-    func env(for namespace: String) -> String { envs[namespace] ?? otherEnv }
-
-    func zone(for own: String) -> String {
-        zones[own] ?? otherZone ?? (own.isEmpty ? "default" : own)
-    }
-
-    func hostname(of pod: String, in namespace: String) -> String {
-        let suffix = ".\(namespace).\(cluster).k8s"
-        if pod.utf8.count + suffix.utf8.count <= KeyField.bytesMax { return pod + suffix }
-        return
-            "\(pod.prefix(63))-\(String(ByteHash.common.wide(pod.utf8.span), radix: 16))\(suffix)"
     }
 }

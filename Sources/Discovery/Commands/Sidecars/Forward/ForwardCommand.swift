@@ -35,7 +35,7 @@ struct ForwardCommand: ClientCommand {
     @OptionGroup var nodes: NodeOptions
 
     @Option(help: ArgumentHelp("Address to serve on.", valueName: "host:port"))
-    var listen = "127.0.0.1:7171"
+    var listen = "\(ServerAddress.defaultNode)"
 
     @Option(
         help: ArgumentHelp(

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// A node that starts learns from the others what they hold, call by call.
-struct BootstrapTests {
+struct StartupSyncTests {
     /// What a starting node asks, and answers as they come.
     private final class Start {
         let node: TestNode

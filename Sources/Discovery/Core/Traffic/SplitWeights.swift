@@ -4,7 +4,7 @@
 /// A warm-up works within each subset, so it never bends a split. The subset with the largest share
 /// keeps its weights and the others are scaled, because some clients dial an instance again when
 /// its weight changes.
-struct ZoneShape {
+struct SplitWeights {
     struct Member {
         enum Role {
             /// Listed and healthy, or listed while the app fails open.
@@ -20,7 +20,7 @@ struct ZoneShape {
         var weight: Int64
         var subset = 0
         /// From 0, which has an eighth of the weight, to `warm`. Each step doubles the weight.
-        var step = ZoneShape.warm
+        var step = SplitWeights.warm
         var role = Role.counted
         /// How many instances the member stands for.
         var count: Int64 = 1
@@ -43,15 +43,16 @@ struct ZoneShape {
         /// The oldest member counts as warm. No member gets more than twice the share that it would
         /// have without a warm-up.
         mutating func placeSteps() {
-            shift = ZoneShape.warm - (counted.indices.last { counted[$0] > 0 } ?? ZoneShape.warm)
-            let whole = counted.wrappedSum() << ZoneShape.warm
+            shift =
+                SplitWeights.warm - (counted.indices.last { counted[$0] > 0 } ?? SplitWeights.warm)
+            let whole = counted.wrappedSum() << SplitWeights.warm
             while 2 * counted.indices.reduce(0, { $0 + eighths(counted[$1], at: $1) }) < whole {
                 floor += 1
             }
         }
 
         func eighths(_ weight: Int64, at step: Int) -> Int64 {
-            weight << min(max(step + shift, floor), ZoneShape.warm)
+            weight << min(max(step + shift, floor), SplitWeights.warm)
         }
     }
 
@@ -125,7 +126,7 @@ struct ZoneShape {
     }
 
     /// Whether the weights of one shape move the shares of the other by at most a tenth of a point.
-    func isClose(to other: ZoneShape) -> Bool {
+    func isClose(to other: SplitWeights) -> Bool {
         zip(subsets, other.subsets).allSatisfy { new, old in
             new.share == old.share && new.floor == old.floor
                 && (new.counted .== 0) == (old.counted .== 0)

@@ -3,11 +3,11 @@ import Testing
 @testable import DiscoveryCore
 
 /// The function behind splits and warm-ups.
-struct ZoneShapeTests {
-    private typealias Member = ZoneShape.Member
+struct SplitWeightsTests {
+    private typealias Member = SplitWeights.Member
 
     private func weights(_ members: [Member], _ percents: [Int64] = [100]) -> [Int64] {
-        ZoneShape(members, percents: percents).weights(unit: 10)
+        SplitWeights(members, percents: percents).weights(unit: 10)
     }
 
     private func members(_ count: Int, subset: Int = 0, step: Int = 3) -> [Member] {
@@ -34,7 +34,7 @@ struct ZoneShapeTests {
             for canary in 1...10 * stable {
                 for percent: Int64 in [1, 2, 5, 10, 33, 50] {
                     let all = members(canary) + members(stable, subset: 1)
-                    let weights = ZoneShape(all, percents: [percent, 100 - percent]).weights(
+                    let weights = SplitWeights(all, percents: [percent, 100 - percent]).weights(
                         unit: 100)
                     let (own, total) = (weights.prefix(canary).reduce(0, +), weights.reduce(0, +))
                     #expect(abs(200 * own - 2 * percent * total) <= total, "\(canary) \(stable)")
@@ -56,7 +56,8 @@ struct ZoneShapeTests {
             let all = (counts + [stable]).enumerated().map {
                 Member(weight: 10, subset: $0, count: $1)
             }
-            let weights = ZoneShape(all, percents: percents, isOfLargeApp: true).weights(unit: 100)
+            let weights = SplitWeights(all, percents: percents, isOfLargeApp: true).weights(
+                unit: 100)
             let sums = zip(all, weights).map { $0.count * $1 }
             let total = sums.reduce(0, +)
             for (sum, percent) in zip(sums, percents) {
@@ -100,7 +101,7 @@ struct ZoneShapeTests {
         var random = SplitMix64(seed: 1)
         for _ in 0..<500 {
             let all = draw(&random, subsets: 1).map { Member(weight: 10, step: $0.step) }
-            let weights = ZoneShape(all, percents: [100]).weights(unit: 8)
+            let weights = SplitWeights(all, percents: [100]).weights(unit: 8)
             #expect(weights.allSatisfy { $0 * Int64(all.count) <= 2 * weights.reduce(0, +) })
         }
     }
@@ -111,7 +112,8 @@ struct ZoneShapeTests {
             let all = draw(&random, subsets: 3)
             let percents: [Int64] = [[0, 1, 99], [50, 50, 0], [5, 25, 70]][round % 3]
             let (shape, reversed) = (
-                ZoneShape(all, percents: percents), ZoneShape(all.reversed(), percents: percents)
+                SplitWeights(all, percents: percents),
+                SplitWeights(all.reversed(), percents: percents)
             )
             let weights = shape.weights(unit: 100)
             #expect(weights.allSatisfy { (1...Balancing.weightMax).contains($0) })
@@ -121,7 +123,7 @@ struct ZoneShapeTests {
     }
 
     @Test func `a zone's capacity follows the ages and the percentages that it has`() {
-        #expect(ZoneShape(members(2), percents: [5, 95]).capacity == 50)
-        #expect(ZoneShape(members(1) + members(1, step: 2), percents: [100]).capacity == 750)
+        #expect(SplitWeights(members(2), percents: [5, 95]).capacity == 50)
+        #expect(SplitWeights(members(1) + members(1, step: 2), percents: [100]).capacity == 750)
     }
 }
