@@ -122,12 +122,12 @@ import Testing
             return registry.insert(instance, app: app, renewed: WallTime(1))
         }
         let slots = (0...Census.placesMax).map { insert("e\($0)") }
-        #expect(registry.census.counts.count == Census.placesMax && registry.census.unlisted == 1)
+        #expect(registry.census.counts.count == Census.placesMax && registry.census.overflow == 1)
         registry.remove(slots[0])
         _ = insert("later")
-        #expect(registry.census.unlisted == 1)
+        #expect(registry.census.overflow == 1)
         registry.remove(slots[Census.placesMax])
-        #expect(registry.census.counts.count == Census.placesMax && registry.census.unlisted == 0)
+        #expect(registry.census.counts.count == Census.placesMax && registry.census.overflow == 0)
         registry.checkInvariants()
     }
 

@@ -46,7 +46,7 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.contains(/thread loop-0:\n.*\[0x/) })
         }
 
-        @Test func `systemd is asked for the time of a bootstrap, and gets signs as it wants`()
+        @Test func `systemd is asked for the time of the first sync, and gets signs as it wants`()
             throws
         {
             let (folder, seed) = (try TemporaryFolder(), try ReservedPort())

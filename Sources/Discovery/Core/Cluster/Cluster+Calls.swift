@@ -227,7 +227,7 @@ extension Cluster {
     }
 
     /// Called when a call has shown that the peer is unreachable. Its batches go back into its
-    /// outbox, and neither clients nor the bootstrap wait for it any more.
+    /// outbox, and neither clients nor the startup sync wait for it any more.
     private mutating func abandonCalls(
         to peer: Int, _ transition: Peer.Transition?, _ reason: String, _ registry: Registry,
         in step: inout Step

@@ -5,7 +5,7 @@
 extension Peer {
     /// Whether this node sends the peer a write that has come from `sender`. A write crosses at
     /// most one border between zones and then one link inside a zone, so it never comes back.
-    func isSentWrites(of sender: Sender) -> Bool {
+    func receivesWrites(from sender: Sender) -> Bool {
         switch sender {
         case .client: target != nil
         case .otherZone: target == .ownZone
@@ -40,20 +40,21 @@ extension Cluster {
         }
         let present = members.first { peers[$0].target != nil }
         let reachable = members.filter { peers[$0].isReachable }
-        let ranks =
+        // The relay is of the newest release, because an older node drops what it cannot read.
+        let tiers =
             [Capabilities.shaping, .traffic].map { needed in
                 reachable.filter { peers[$0].capabilities.contains(needed) }
             }
             + [Gaps.health, .exchange].map { gap in
                 reachable.filter { !peers[$0].gaps.contains(gap) }
             }
-        let able = ranks.first { !$0.isEmpty } ?? reachable
+        let able = tiers.first { !$0.isEmpty } ?? reachable
         let candidates = steadiestRelays(among: able, to: reachable)
         if let present, candidates.isEmpty || candidates.contains(present) { return present }
-        return candidates.min { rank($0) < rank($1) }
+        return candidates.min { tieBreak($0) < tieBreak($1) }
     }
 
-    private func rank(_ peer: Int) -> UInt64 {
+    private func tieBreak(_ peer: Int) -> UInt64 {
         let address = Array(peers[peer].address.utf8)
         return ByteHash.join(id.rawValue, ByteHash.common.wide(address.span))
     }

@@ -8,7 +8,7 @@ extension Cluster {
         _ keys: [InstanceKey], as priority: Outbox.Priority = .registration,
         from sender: Sender = .client, waiting: UInt64? = nil, at now: Instant
     ) {
-        for peer in peers.indices where peers[peer].isSentWrites(of: sender) {
+        for peer in peers.indices where peers[peer].receivesWrites(from: sender) {
             let waiting = peers[peer].isAwaited ? waiting.map { [$0] } ?? [] : []
             for key in keys {
                 // The peer would drop a crash report that arrives before its instance.
@@ -27,7 +27,7 @@ extension Cluster {
         of slot: Slot, as kind: RenewalQueue.Kind = .heartbeat, from sender: Sender = .client,
         slack: TimeSpan = .zero, at now: Instant
     ) {
-        for peer in peers.indices where peers[peer].isSentWrites(of: sender) {
+        for peer in peers.indices where peers[peer].receivesWrites(from: sender) {
             var delay = settings.renewalDelay
             if peers[peer].target == .relay, peers[peer].capabilities.contains(.compact) {
                 delay = max(delay, min(slack / 10, 10 * delay))
@@ -36,7 +36,8 @@ extension Cluster {
         }
     }
 
-    /// The zone of the record's origin has it already.
+    /// Queues an instance behind an operator action, for the relays of the other zones. The zone of
+    /// the instance's origin has it already.
     mutating func sendBehindAction(_ key: InstanceKey, origin: [UInt8], at now: Instant) {
         let source = zone(ofOrigin: origin)
         for peer in peers.indices

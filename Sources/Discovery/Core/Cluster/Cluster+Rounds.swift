@@ -202,6 +202,7 @@ extension Cluster {
             stopWaiting(for: peer, at: now)
             return false
         }
+        // One seed that has sent everything is enough for a starting node.
         startupSync.stopWaiting { _ in true }
         return true
     }

@@ -39,14 +39,14 @@ extension Cluster {
 
     var isInStartupSync: Bool { startupSync.isRunning }
 
-    /// Begins a round with all seeds at once. `canServe`: the store had everything, so the node
-    /// waits only briefly.
+    /// Begins to wait for the seeds. All are called, and the first to respond sends the registry.
+    /// `canServe`: the store had everything, so the node waits only briefly.
     mutating func start(canServe: Bool, at now: Instant) {
         let wait = canServe ? min(settings.joinTimeout, TimeSpan.second) : settings.joinTimeout
         startupSync = .running(deadline: now.addingSaturated(wait), waiting: peers.map(\.number))
     }
 
-    /// Returns true in the step in which the bootstrap ends.
+    /// Returns true in the step in which the sync ends.
     @inline(__always)
     mutating func finishStartupSync(instances: Int, in step: inout Step) -> Bool {
         guard case .running(let deadline, let waiting) = startupSync,

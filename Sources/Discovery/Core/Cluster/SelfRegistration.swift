@@ -1,6 +1,7 @@
 /// This node's own instance in `infra.discovery`, by which clients and peers find it.
 ///
-/// No other program may write that instance. It has no lease: it exists as long as the node runs.
+/// No other program may write that instance. This node never evicts it. The peers hold it under a
+/// lease, which this node renews.
 struct SelfRegistration {
     /// Two nodes with the same hostname would otherwise outdo each other without end.
     private static let contestPause = 10 * TimeSpan.second

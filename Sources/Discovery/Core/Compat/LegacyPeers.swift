@@ -143,7 +143,7 @@ struct LegacyPeers {
     /// Whether a record from a bilibili node has to be overruled: that node knows no operator
     /// actions.
     static func needsOverruling(_ instance: Instance) -> Bool {
-        instance.isWithdrawn && instance.ownStatus == .up
+        instance.isOutByOperator && instance.ownStatus == .up
     }
 
     /// A bilibili node passes an update on to the others by itself, and they take it whatever its

@@ -8,7 +8,7 @@ extension Record.State {
             status: isOut ? .waiting : instance.ownStatus, registered: instance.registered,
             upSince: instance.upSince)
         servingSince = instance.servingSince
-        guard instance.isWithdrawn, hasOtherUp else { return }
+        guard instance.isOutByOperator, hasOtherUp else { return }
         drainedContent = instance.isCritical ? content : instance.shown.removing(Health.markKey)
     }
 

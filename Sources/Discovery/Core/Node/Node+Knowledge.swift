@@ -21,8 +21,8 @@ extension Node {
         return lineage
     }
 
-    /// Takes what a peer says of itself. Returns whether records may pass between the two nodes.
-    /// `peer`: nil for a request without a lineage.
+    /// Judges this node's store by the peer's lineage: confirms the store, or marks it as refused.
+    /// Returns whether records may pass between the two. `peer`: nil for a request without one.
     mutating func meet(_ peer: Lineage?, in step: inout Step) -> Bool {
         beginHistoryIfFirst(at: step.wall)
         let own = lineage(in: step)
@@ -56,7 +56,7 @@ extension Node {
     private mutating func confirm(by peer: Lineage) {
         confirmOwnStore()
         if restoration.hasHistory { return }
-        (restoration.knowledge, restoration.formerName) = (.joined, peer.formerName)
+        (restoration.knowledge, restoration.formerName) = (.established, peer.formerName)
     }
 
     /// Two unconfirmed stores that are merged know only as much as the older.
@@ -70,8 +70,8 @@ extension Node {
         restoration.formerName = name
     }
 
-    /// Where no peer has history, it begins. A new cluster needs a majority of its nodes for that,
-    /// or an hour. An unconfirmed store needs all nodes, because any one may know better.
+    /// Gives this node history if no peer has any. A new cluster waits for a majority of its nodes,
+    /// or for an hour. An unconfirmed store waits for all nodes, because any one may know better.
     mutating func beginHistoryIfFirst(at wall: WallTime) {
         if restoration.hasHistory || restoration.knowledge == .empty { return }
         let (told, missing) = cluster.lineages
@@ -82,7 +82,7 @@ extension Node {
             told >= max(isEmpty ? 1 : 0, missing)
                 || wall - restoration.began > Transaction.absenceMin
         else { return }
-        restoration.knowledge = .joined
+        restoration.knowledge = .established
     }
 
     mutating func noteStartupSyncEnded(in step: inout Step) {

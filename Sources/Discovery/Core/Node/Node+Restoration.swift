@@ -2,7 +2,7 @@
 extension Node {
     /// Nil: whatever the store may hold is replaced.
     mutating func restore(_ stored: Transaction?, in step: inout Step) {
-        guard let stored else { return store.startOver() }
+        guard let stored else { return store.rewriteAll() }
         if let since = stored.label?.unconfirmedSince { restoration.writesSince = since }
         guard var unconfirmed = stored.unconfirmed(settings, at: step.wall) else {
             return load(stored, in: &step)

@@ -1,7 +1,7 @@
 /// How far back a node's records go.
 ///
 /// A node has *history* if it knows what the cluster has stored and forgotten. Only such a node
-/// judges an unconfirmed store, and only a transfer of its records makes a lost store whole.
+/// confirms the store of a peer, and only a transfer of its records makes a lost store whole.
 /// Whether the node also knows all instances with a lease is a matter of time; see `Readiness`.
 enum Knowledge: Equatable {
     /// The node has started without history, and has met no peer with history.
@@ -13,7 +13,7 @@ enum Knowledge: Equatable {
     /// The node has loaded its store.
     case loaded
     /// The node has met a peer with history, or has founded the cluster.
-    case joined
+    case established
     /// A peer with history has sent the node everything.
     case transferred
 

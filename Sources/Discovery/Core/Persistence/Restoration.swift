@@ -39,14 +39,14 @@ struct Restoration {
         switch knowledge {
         case .empty, .founding, .unconfirmed: false
         case .loaded: !isStoreLost
-        case .joined, .transferred: true
+        case .established, .transferred: true
         }
     }
 }
 
 extension Transaction {
-    /// Peers remember the removals of so long an absence, so such a store needs no confirmation. If
-    /// `registry.protection_ceiling_seconds` is longer, it takes the place of this time.
+    /// A younger store needs no confirmation, because the peers still remember the removals that it
+    /// has missed. A longer `registry.protection_ceiling_seconds` takes the place of this time.
     static let absenceMin = TimeSpan.hour
 
     /// Releases before 1.5 do not say what they have forgotten. Cleared rules go first.

@@ -73,7 +73,7 @@ struct StoreQueue {
         if startsOver || keys.isEmpty { return }
         behindSince = behindSince ?? now
         append(contentsOf: keys, as: areCopied ? .repair : .registration, since: now)
-        if keyCount > instanceCount + 2 * tombstonesMax { startOver() }
+        if keyCount > instanceCount + 2 * tombstonesMax { rewriteAll() }
     }
 
     private mutating func append(
@@ -84,13 +84,13 @@ struct StoreQueue {
     }
 
     /// Forgets the waiting keys, because everything is written again. Operators go on waiting.
-    mutating func startOver() {
+    mutating func rewriteAll() {
         (startsOver, eventCount, outbox, nextSlot) = (true, 0, Outbox(), nil)
     }
 
     mutating func setAside(_ refusal: Transaction.Refusal) {
         (self.refusal, presumedAlive) = (refusal, BitSet())
-        startOver()
+        rewriteAll()
     }
 
     /// A last transaction shows whether the store's file is still there.
@@ -204,7 +204,7 @@ struct StoreQueue {
         pausedUntil = now.addingSaturated(min(pause, Self.delayMax))
         let awaited = (underWay.take() ?? []).filter { !$0.write.waiting.isEmpty }
         if isEmpty {
-            startOver()
+            rewriteAll()
             for (key, write) in awaited { append(key, waiting: write.waiting, since: write.since) }
         }
         if isDone { behindSince = nil }

@@ -24,7 +24,7 @@ struct RecordSource {
 
     func record(at slot: Slot, _ now: Instant) -> Record {
         let instance = registry[slot]
-        let hasOtherUp = instance.isWithdrawn && registry.upCount(beside: slot) > 0
+        let hasOtherUp = instance.isOutByOperator && registry.upCount(beside: slot) > 0
         var record = stored.record(of: instance, at: slot, hasOtherUp: hasOtherUp, now)
         guard instance.exclusion != nil || registry.traffic.rules.drain(of: instance.key) != nil,
             var state = record.state

@@ -128,9 +128,10 @@ package final class Instance: Sendable {
     package var exclusion: InstanceKey? { details?.conditions.exclusion }
     package var shapedWeight: ShapedWeight? { details?.conditions.weight }
     /// Whether a record beside the instance keeps it out, which bilibili nodes know nothing of.
-    var isWithdrawn: Bool { isDrained || exclusion != nil }
+    var isOutByOperator: Bool { isDrained || exclusion != nil }
     package var isSuperseded: Bool { details?.conditions.isSuperseded == true }
-    /// Whether the instance is unlisted, for whatever reason.
+    /// Whether no list has the instance, not even with status 2: it has timed out for
+    /// `remove_after`, or it is a superseded copy.
     package var isUnlisted: Bool { details?.conditions.isPastRemoveAfter == true || isSuperseded }
     package var health: Health.State { details?.conditions.health?.state ?? .passing }
     package var isCritical: Bool { health == .critical }

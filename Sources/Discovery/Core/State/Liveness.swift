@@ -1,5 +1,5 @@
 /// Whether an instance is alive, as far as this node and its peers have observed. Each node derives
-/// it; no record holds it. Only a healthy instance counts for traffic decisions.
+/// it; no record holds it. `Standing` says how each value counts for traffic rules.
 package enum Liveness: CaseIterable, Comparable, Sendable {
     case healthy
     /// Nothing speaks for or against the instance, so it stays listed.

@@ -1,7 +1,7 @@
 /// How an instance counts for traffic. Failing open, splits, exemptions and guards all go by this.
 ///
 /// Traffic rules are decided from the standing, so they have no part in it. An instance whose
-/// standing `isUp` is listed unless `Instance.exclusion` names a rule.
+/// standing `isUp` takes traffic unless `Instance.exclusion` names a rule.
 package enum Standing: Sendable {
     case healthy
     /// Nothing speaks for or against the instance.

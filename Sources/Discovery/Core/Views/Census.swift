@@ -42,7 +42,7 @@ package struct Census: Sendable {
     /// Without an order; sort before showing.
     package private(set) var counts: [Place: Count] = [:]
     /// Instances of applications that came to a new place while `counts` was full.
-    package private(set) var unlisted = 0
+    package private(set) var overflow = 0
     /// Clients choose the names, and a write copies all counts while /metrics reads them.
     static let placesMax = 10_000
 
@@ -56,7 +56,7 @@ package struct Census: Sendable {
         _ instance: Instance, of group: ZoneGroup, by difference: Int, apps: Int = 0
     ) {
         guard group.isInCensus else {
-            unlisted += difference
+            overflow += difference
             return
         }
         let place = Place(of: instance.key)

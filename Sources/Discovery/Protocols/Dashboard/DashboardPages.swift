@@ -130,7 +130,7 @@ struct DashboardPages {
 
     private func nodes() -> [String: JSONTree] {
         let census = report.instances
-        let count = census.counts.values.reduce(census.unlisted) { $0 + $1.up + $1.waiting }
+        let count = census.counts.values.reduce(census.overflow) { $0 + $1.up + $1.waiting }
         let totals = JSONTree.record([
             "instances": .count(count), "polls": .count(report.waiters),
             "drains": .count(report.drains), "unsaved": .count(report.unsaved),

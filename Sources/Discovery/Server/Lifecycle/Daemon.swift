@@ -61,8 +61,8 @@ struct Daemon {
         services.store.start { tellNode($0, context) }
         services.audit.note("started", ["version": Version.number])
         if !configuration.node.cluster.configured.isEmpty {
-            let bootstrap = configuration.node.cluster.joinTimeout + Daemon.opening
-            manager.askForTime(seconds: bootstrap / TimeSpan.second)
+            let startupSync = configuration.node.cluster.joinTimeout + Daemon.opening
+            manager.askForTime(seconds: startupSync / TimeSpan.second)
         }
         tellNode(.started, context)
 

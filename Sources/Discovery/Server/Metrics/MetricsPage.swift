@@ -142,7 +142,7 @@ struct MetricsPage: Sendable {
             "discovery_instances_unlisted",
             help: "Registered instances that discovery_instances leaves out: it has only the "
                 + "\(MetricsPage.placesMax) largest pairs of env and zone.",
-            places.dropFirst(MetricsPage.placesMax).reduce(census.unlisted) { $0 + $1.value.total })
+            places.dropFirst(MetricsPage.placesMax).reduce(census.overflow) { $0 + $1.value.total })
     }
 
     private func writeStatistics(_ statistics: NodeStatistics, _ text: inout PrometheusText) {
