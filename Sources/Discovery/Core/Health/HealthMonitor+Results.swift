@@ -77,7 +77,7 @@ extension HealthMonitor {
             !direct[index].contains(where: { $0.outcome == .skipped })
         else { return false }
         let first = roster.checkingNode(of: table[index]) { member in
-            let statuses = suspicion.finding(of: member)?.response.statuses ?? []
+            let statuses = suspicion.peerResult(of: member)?.response.statuses ?? []
             return member.checksIndirectly && !statuses.contains(.timedOut)
                 && !statuses.contains(.unable)
         }

@@ -25,19 +25,21 @@ struct IndirectChecker {
         let agreement: Suspicion.Agreement?
         /// A probe that passes has done so at this time or later.
         let since: Instant
-        fileprivate let findings: [Suspicion.Finding]
+        fileprivate let peerResults: [Suspicion.PeerResult]
         fileprivate let isComplete: Bool
         fileprivate let notBefore: Instant
 
         /// Whether all nodes have spoken of runs after the last `recheck`.
-        var isAllNew: Bool { isComplete && findings.allSatisfy { $0.isRecent(since: notBefore) } }
+        var isAllNew: Bool {
+            isComplete && peerResults.allSatisfy { $0.isRecent(since: notBefore) }
+        }
 
         /// Whether all nodes have spoken, none of a time-out, but some only of earlier runs.
         var awaitsNewRuns: Bool { isComplete && !isAllNew && !statuses.contains(.timedOut) }
 
         /// What the probes after the last `recheck` say together.
         func newStatus(of checks: [Check]) -> CheckStatus {
-            let new = findings.filter { $0.isRecent(since: notBefore) }
+            let new = peerResults.filter { $0.isRecent(since: notBefore) }
             let statuses = checks.indices.filter { checks[$0].kind != .ttl }.map { check in
                 new.map { $0.response[check] }.max() ?? .pending
             }
@@ -167,32 +169,33 @@ struct IndirectChecker {
         let (since, now) = (runsSince(index, entry, view), view.time)
         let peers = view.roster.panel(of: entry).members.filter { $0.id != view.roster.ownID }
         suspicion.forgetAll(but: peers)
-        let findings =
+        let peerResults =
             [.init(node: view.roster.ownAddress, response: own, asked: now, since: since)]
-            + peers.compactMap(suspicion.finding)
-        let isComplete = findings.count > peers.count
+            + peers.compactMap(suspicion.peerResult)
+        let isComplete = peerResults.count > peers.count
         let statuses = entry.checks.enumerated().map { position, check in
-            let status = findings.reduce(isComplete ? CheckStatus.unable : .pending) {
+            let status = peerResults.reduce(isComplete ? CheckStatus.unable : .pending) {
                 max($0, $1.status(of: check, at: position, since: since))
             }
             // A node that has yet to answer may have an earlier pass, which would undo a refusal.
             return status == .failing && entry.port != nil && !isComplete ? .pending : status
         }
         let agreement = statuses.firstIndex(of: .timedOut).map {
-            self.agreement(on: index, entry, $0, findings, view)
+            self.agreement(on: index, entry, $0, peerResults, view)
         }
         suspicion.update(statuses, agreement, at: now)
         suspicions[index] = suspicion
         return Round(
-            statuses: statuses, agreement: agreement, since: since, findings: findings,
+            statuses: statuses, agreement: agreement, since: since, peerResults: peerResults,
             isComplete: isComplete, notBefore: suspicion.notBefore)
     }
 
     private func agreement(
-        on index: Int, _ entry: CheckedInstance, _ check: Int, _ findings: [Suspicion.Finding],
+        on index: Int, _ entry: CheckedInstance, _ check: Int,
+        _ peerResults: [Suspicion.PeerResult],
         _ view: View
     ) -> Suspicion.Agreement {
-        let timedOut = findings.filter { $0.response[check] == .timedOut }
+        let timedOut = peerResults.filter { $0.response[check] == .timedOut }
         // All nodes name the same one.
         let checkingNode = view.roster.checkingNode(of: entry, prefersSteady: false) { member in
             timedOut.contains { $0.node == member.address }
@@ -206,7 +209,7 @@ struct IndirectChecker {
             outSince: timedOut.compactMap(\.outSince).min(),
             lastOutSince: timedOut.compactMap(\.outSince).max(),
             isOfMass: timedOut.contains(where: \.response.isOfMassTimeout),
-            isConfirmed: findings.allSatisfy {
+            isConfirmed: peerResults.allSatisfy {
                 $0.isRecent(since: since) && $0.asked >= askedFrom
             })
     }
@@ -216,7 +219,7 @@ struct IndirectChecker {
         let isOpen =
             !round.isComplete || entry.timeout != nil || entry.hasUnconfirmedReport
             || entry.port?.status ?? .passing != .passing || round.statuses.contains(.pending)
-            || round.findings.contains(where: \.isUnanswered)
+            || round.peerResults.contains(where: \.isUnanswered)
         // A node of another zone can answer only from a suspicion of its own.
         let isRelay = isAsked(index, at: view.time) && !view.roster.panel(of: entry).hasThisNode
         if !isOpen, !isRelay { suspicions[index] = nil }

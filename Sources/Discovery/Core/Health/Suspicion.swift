@@ -1,6 +1,6 @@
 /// What other nodes have said of an instance whose state is in question.
 struct Suspicion {
-    struct Finding {
+    struct PeerResult {
         /// host:port.
         let node: String
         let response: IndirectCheckResponse
@@ -47,7 +47,7 @@ struct Suspicion {
     /// The greatest status of each check; none until the first round.
     private(set) var statuses: [CheckStatus] = []
     private(set) var agreement: Agreement?
-    private var findings: [Finding] = []
+    private var peerResults: [PeerResult] = []
 
     init(at now: Instant) { lastChange = now }
 
@@ -66,17 +66,17 @@ struct Suspicion {
         agreement?.isConfirmed = false
     }
 
-    func finding(of member: Roster.Member) -> Finding? {
-        findings.first { $0.node == member.address }
+    func peerResult(of member: Roster.Member) -> PeerResult? {
+        peerResults.first { $0.node == member.address }
     }
 
-    mutating func add(_ finding: Finding) {
-        findings.removeAll { $0.node == finding.node }
-        findings.append(finding)
+    mutating func add(_ peerResult: PeerResult) {
+        peerResults.removeAll { $0.node == peerResult.node }
+        peerResults.append(peerResult)
     }
 
     /// What a node has said before it went away means nothing when it returns.
     mutating func forgetAll(but members: [Roster.Member]) {
-        findings.removeAll { finding in !members.contains { $0.address == finding.node } }
+        peerResults.removeAll { peerResult in !members.contains { $0.address == peerResult.node } }
     }
 }
