@@ -64,13 +64,20 @@ extension API.AppName {
     /// Says what may have been meant by an app that has no instance.
     func suggestOthers(at registry: RegistryConnection) {
         warnOfCase(at: registry)
+        suggestOtherEnvs(for: appid, at: registry) { _ in true }
+    }
+
+    /// Names the envs in which the app has a wanted instance, unless this env is among them.
+    func suggestOtherEnvs(
+        for name: String, at registry: RegistryConnection, isWanted: (_ hostname: String) -> Bool
+    ) {
         do {
             let response = try registry.ask(.search, fields + [("all_envs", "true")])
-            let apps = try response.data(JSONMap<API.App>.self).values
-            let envs = Set(apps.flatMap(\.instances).map(\.key.env)).sorted().prefix(10)
+            let keys = try response.data(JSONMap<API.App>.self).values.flatMap(\.instances)
+                .map(\.key)
+            let envs = Set(keys.filter { isWanted($0.hostname) }.map(\.env)).sorted().prefix(10)
             if envs.isEmpty || envs.contains(env) { return }
-            CommandOutput.note(
-                "\(appid) is in another env: --env \(envs.joined(separator: " or "))")
+            CommandOutput.note("\(name) is in another env: --env \(envs.joined(separator: " or "))")
         } catch {}
     }
 }

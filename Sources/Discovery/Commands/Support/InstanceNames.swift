@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// Finds the hostname that an operator means: a service of Consul's has `ID@ADDRESS`, and is known
@@ -23,7 +24,13 @@ struct InstanceNames {
                 ($0.key.zone, $0.key.hostname)
             }
             if isRegistered { return }
-            if registered.isEmpty { app.suggestOthers(at: registry) }
+            if registered.isEmpty {
+                app.suggestOthers(at: registry)
+            } else {
+                app.suggestOtherEnvs(for: given, at: registry) {
+                    [$0, Self.id(of: $0)].contains(given)
+                }
+            }
             // The latest events of a busy app may not reach back to the instance's.
             for fields in [app.fields, app.fields + [("hostname", given)]] {
                 let story = try registry.askIfServed(.why, fields)?.data(API.Story.self)
@@ -40,7 +47,11 @@ struct InstanceNames {
 
     private func matches(among places: [Place], in zone: String?) -> [String] {
         let known = names(among: places, in: zone)
-        return known.contains(given) ? [given] : known.filter { Self.id(of: $0) == given }.sorted()
+        if known.contains(given) { return [given] }
+        let fitting = known.filter { Self.id(of: $0) == given }
+        // An ID means the provider's own registration, and not its mirrored copies.
+        let copyPrefixes = fitting.map { $0 + MirroredCopy.suffix(for: "") }
+        return fitting.filter { !copyPrefixes.contains(where: $0.hasPrefix) }.sorted()
     }
 
     private var matches: [String] {

@@ -53,6 +53,29 @@ extension SideBySideTests {
             #expect(told.output.contains("In sh002: h1 is gone because 127.0.0.1 deregistered it"))
         }
 
+        @Test func `an instance in a mistyped env is found beside its app`() throws {
+            let node = try NodeProcess()
+            for form in [Form.register("h1"), Form.register("h2@10.0.0.2", [("env", "dve")])] {
+                #expect(try node.post("/discovery/register", form).code == 0)
+            }
+            let told = try why(["demo.app", "h2"], node)
+            #expect(told.code == 1 && told.errors.hasPrefix("h2 is in another env: --env dve"))
+        }
+
+        @Test func `the ID of a provider that has moved means its own registration`() throws {
+            let node = try NodeProcess()
+            let source = #"{"discovery.source":"mirror.consul","discovery.lease":"permanent"}"#
+            let copy = Form.register("web@10.0.0.1~mirror.consul", [("metadata", source)])
+            for form in [copy, Form.register("web@10.0.0.1")] {
+                #expect(try node.post("/discovery/register", form).code == 0)
+            }
+            let told = try why(["demo.app", "web"], node)
+            #expect(told.code == 0 && told.output.contains("web@10.0.0.1 is serving."))
+
+            #expect(try node.post("/discovery/register", Form.register("web@10.0.0.2")).code == 0)
+            #expect(try why(["demo.app", "web"], node).errors.hasPrefix("2 instances have the ID"))
+        }
+
         @Test func `what nobody remembers is said in a sentence`() throws {
             let node = try NodeProcess()
             let told = try why(["demo.app", "h9"], node)
