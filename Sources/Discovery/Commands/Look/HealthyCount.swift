@@ -59,7 +59,7 @@ struct HealthyCount {
             Message.shown("\($0.key.hostname) in \($0.key.zone) is \($1)")
         }
         if others.count > Self.linesMax { lines.append("and \(others.count - Self.linesMax) more") }
-        if others.isEmpty { lines.append("no further such instance is listed") }
+        if others.isEmpty { lines.append("there is no other instance to wait for") }
         let versions = otherVersions.sorted().prefix(8).map { $0.isEmpty ? "(none)" : $0 }
         if !versions.isEmpty {
             lines.append(Message.shown("other versions: \(versions.joined(separator: ", "))"))

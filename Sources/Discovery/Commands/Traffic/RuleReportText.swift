@@ -43,7 +43,7 @@ extension API.RuleReport {
     private var shares: [String] {
         let isShaping = OperatorRule.Subject.Kind(rawValue: rule.kind)?.isShaping == true
         if isShaping, apps.flatMap(\.callers).allSatisfy({ $0.before == $0.after }) { return [] }
-        if apps.isEmpty { return ["no shares change at present"] }
+        if apps.isEmpty { return ["the shares of the zones do not change at present"] }
         var table = TextTable("APP", "FROM", "BEFORE", "AFTER")
         for effect in apps {
             for caller in effect.callers {
