@@ -334,8 +334,8 @@ struct TimeoutReview {
         return listed
     }
 
-    /// An instance that was kept listed gets a new check before it goes out. `mayHurry`: its app has
-    /// turned out to be healthy enough, so a TTL that was kept only `briefly` needs none.
+    /// An instance that was kept listed gets a new check before it goes out. `mayHurry`: its app
+    /// has turned out to be healthy enough, so a TTL that was kept only `briefly` needs none.
     private func decide(_ one: Case, isListed: Bool, mayHurry: Bool, at now: Instant) -> Decision {
         var listing: Timeout.Listing = isListed ? .kept(since: now) : .out
         if let timeout = one.entry.timeout, case .kept(let since) = timeout.listing {

@@ -2,7 +2,8 @@
 ///
 /// An instance is looked at only when its lease could have run out. It is `fresh`, then `overdue`
 /// (renewals were missed), then `lapsed` (evicted unless many are late), then `expired` (evicted
-/// however many are late). One with an `UncountedReason` is counted nowhere, and evicted when it lapses.
+/// however many are late). One with an `UncountedReason` is counted nowhere, and evicted when it
+/// lapses.
 ///
 /// An update (`set`) does not renew a lease.
 struct Leases {

@@ -5,8 +5,8 @@ package struct Capabilities: OptionSet, Hashable, Sendable {
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// The node responds to an `IndirectCheckRequest`, and makes the checks that release 1.1 cannot: the
-    /// implicit ones of permanent instances, and those behind a stand-in.
+    /// The node responds to an `IndirectCheckRequest`, and makes the checks that release 1.1
+    /// cannot: the implicit ones of permanent instances, and those behind a stand-in.
     package static let indirectChecks = Capabilities(rawValue: 1)
     /// The node keeps traffic rules, and its consumers follow them.
     package static let traffic = Capabilities(rawValue: 2)

@@ -84,7 +84,8 @@ struct AppFollower {
         }
     }
 
-    /// Proxies take request lines of 8 KiB, and nodes headers of 16. Escaping at most triples a name.
+    /// Proxies take request lines of 8 KiB, and nodes headers of 16. Escaping at most triples a
+    /// name.
     private var hasRoomForCursors: Bool {
         apps.reduce(0) { $0 + 90 + 3 * $1.name.utf8.count } < 7_000
     }
