@@ -265,7 +265,7 @@ private func leases(slots: UInt32) -> Leases {
     }
 
     @Test func `a node outdoes a record of itself once in ten seconds`() {
-        var own = SelfRegistration(settings: NodeSettings())
+        var own = OwnInstance(settings: NodeSettings())
         let outcomes = [0, 9, 10].map { own.contest(at: instant($0)) }
         #expect(outcomes == [true, false, true])
     }

@@ -1,8 +1,9 @@
 /// Follows the nodes of the cluster. The members are the seeds, and the nodes that have registered
 /// themselves in `infra.discovery`. Each change of that app updates the peers in the same step.
 extension Cluster {
-    /// The peers that an update has removed.
-    struct Departures {
+    /// What an update has changed among the peers.
+    struct MemberChanges {
+        /// The peers that are removed.
         var addresses: [String] = []
         /// The zones of those that were evicted while unreachable, and so may still run.
         var unreachableZones: [String] = []
@@ -30,12 +31,12 @@ extension Cluster {
 
     /// `own`: the key of this node's instance, which peers may remember from an earlier start.
     mutating func updateMembers(_ registry: Registry, own: InstanceKey, in step: inout Step)
-        -> Departures
+        -> MemberChanges
     {
         (areMembersStale, refusedCount) = (false, 0)
         let members = announcedNodes(registry, own: own, &step.random)
-        var departures = Departures()
-        departures.hasArrival = members.contains { member in
+        var changes = MemberChanges()
+        changes.hasArrival = members.contains { member in
             member.zone != zone
                 && !peers.contains { $0.address == member.address && $0.announced != nil }
         }
@@ -53,7 +54,7 @@ extension Cluster {
             // If only some instances were read, that of a known node may be among the others.
             if member == nil, refusedCount > 0, peer.lastAnswered != nil { continue }
             if member == nil, peer.announced != nil, !peer.isConfigured, peer.hasFailedCall {
-                departures.unreachableZones.append(peer.zone)
+                changes.unreachableZones.append(peer.zone)
                 knowsPeersSince = step.now
             }
             peers[index].announced = member?.version
@@ -62,11 +63,11 @@ extension Cluster {
         // Nodes that have left are removed first, to make room for new ones.
         chooseTargets(registry, in: &step)
         for peer in peers where !peer.isMember {
-            departures.addresses.append(peer.address)
+            changes.addresses.append(peer.address)
             if let node = peer.node, node != id,
                 !peers.contains(where: { $0.isMember && $0.node == node })
             {
-                departures.hasNode = true
+                changes.hasNode = true
             }
             // A name that is replaced by its addresses was never a node.
             guard peer.lastAnswered != nil || peer.hasFailedCall else { continue }
@@ -75,7 +76,7 @@ extension Cluster {
         peers.removeAll { !$0.isMember }
         admit(members.filter { unknown[$0.address]?.version == $0.version }, in: &step)
         chooseTargets(registry, in: &step)
-        return departures
+        return changes
     }
 
     private mutating func admit(_ members: [Member], in step: inout Step) {
@@ -106,7 +107,7 @@ extension Cluster {
     /// announced.
     mutating func reconfigure(
         _ new: ClusterSettings, _ registry: Registry, own: InstanceKey, in step: inout Step
-    ) -> Departures {
+    ) -> MemberChanges {
         setSettings(new)
         let former = peers.filter(\.isConfigured).map(\.number)
         addSeeds(at: step.now)

@@ -31,7 +31,7 @@ extension CheckTable {
         let timeout = Timeout(
             health: health, check: agreement.check, listing: listing, began: began,
             firstOut: firstOut, isOfMass: isOfMass,
-            unlistedAt: same?.unlistedAt)
+            unlistedAddress: same?.unlistedAddress)
         if same?.health == health { return update(index) { $0.timeout = timeout } }
         set(timeout, of: index, in: &step)
     }
@@ -70,7 +70,7 @@ extension CheckTable {
         let entry = self[index]
         guard entry.unlistingDue ?? .max <= step.now else { return }
         let endpoint = endpoint(of: entry.key, entry.firstAddress, entry.source)
-        show(index, in: &step) { $0.timeout?.unlistedAt = endpoint }
+        show(index, in: &step) { $0.timeout?.unlistedAddress = endpoint }
         step.log(.unlisted(entry.key))
     }
 
@@ -81,7 +81,7 @@ extension CheckTable {
         show(index, in: &step) {
             $0.timeout?.firstOut = now.monotonic
             $0.timeout?.health.since = RecordVersion(at: now.wall)
-            $0.timeout?.unlistedAt = nil
+            $0.timeout?.unlistedAddress = nil
         }
     }
 
@@ -95,7 +95,9 @@ extension CheckTable {
             self.endpoint(of: instance.key, instance.content.addresses.first ?? [], source)
         }
         let taken = endpoint(of: registry[slot], source)
-        guard case let indices = indices(unlistedAt: taken), indices.count == 1 else { return nil }
+        guard case let indices = indices(unlistedAddress: taken), indices.count == 1 else {
+            return nil
+        }
         let entry = self[indices[0]]
         let app = registry.app(of: entry.slot)
         let isProbed = entry.timeout.map { entry.checks[$0.check].kind != .ttl } == true

@@ -34,7 +34,7 @@ struct CheckTable {
     private(set) var keptByApp: [AppKey: Int] = [:]
     /// The same for instances with declared checks.
     private(set) var keptByZone: [UInt64: Int] = [:]
-    /// By `Timeout.unlistedAt`.
+    /// By `Timeout.unlistedAddress`.
     private var unlisted: [UInt64: [Int]] = [:]
     /// The time-outs that failing open lists, or still may.
     private(set) var undecided = BitSet()
@@ -74,7 +74,7 @@ struct CheckTable {
     var hasUnlisted: Bool { !unlisted.isEmpty }
     var unlistedIndices: [Int] { unlisted.values.joined().sorted() }
 
-    func indices(unlistedAt endpoint: UInt64) -> [Int] { unlisted[endpoint] ?? [] }
+    func indices(unlistedAddress endpoint: UInt64) -> [Int] { unlisted[endpoint] ?? [] }
 
     @inline(__always)
     func index(of slot: Slot) -> Int? { isEmpty ? nil : indices[slot] }
@@ -196,7 +196,7 @@ struct CheckTable {
         if entry.state != .critical, !entry.key.isOfMachine {
             keptByApp.add(sign, to: entry.key.app)
         }
-        guard let endpoint = timeout.unlistedAt else { return }
+        guard let endpoint = timeout.unlistedAddress else { return }
         if sign > 0 { return unlisted[endpoint, default: []].append(index) }
         unlisted[endpoint]?.removeAll { $0 == index }
         if unlisted[endpoint]?.isEmpty == true { unlisted[endpoint] = nil }

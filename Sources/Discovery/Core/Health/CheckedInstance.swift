@@ -112,7 +112,7 @@ struct CheckedInstance {
     /// Whether a time-out keeps the instance out of the lists.
     var isOut: Bool { timeout?.listing == .out }
     var outSince: Instant? { isOut ? timeout?.firstOut : nil }
-    var isPastRemoveAfter: Bool { timeout?.unlistedAt != nil }
+    var isPastRemoveAfter: Bool { timeout?.unlistedAddress != nil }
 
     /// When the instance is to be unlisted; nil if it is not, or is already.
     var unlistingDue: Instant? {
@@ -257,7 +257,7 @@ struct Timeout {
     /// Whether the time-out came during a mass time-out.
     var isOfMass = false
     /// Set while the instance is left out of all lists: the hash of its address.
-    var unlistedAt: UInt64?
+    var unlistedAddress: UInt64?
 
     static func isSettled(outSince: Instant?, at now: Instant) -> Bool {
         now - (outSince ?? now) >= settlingTime

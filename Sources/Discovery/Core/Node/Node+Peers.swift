@@ -51,7 +51,7 @@ extension Node {
         cluster.askToCheck(.checkRequests(requests), size: size, at: peer, in: &step)
     }
 
-    mutating func noteMembers(after departures: Cluster.Departures, at moment: Moment) {
+    mutating func noteMembers(after departures: Cluster.MemberChanges, at moment: Moment) {
         let now = moment.monotonic
         if departures.hasArrival { livenessSweep.begin(count: registry.slots.count) }
         if departures.hasNode {

@@ -1,4 +1,5 @@
-/// Registers, renews and deregisters the node's own instance.
+/// Self-registration: the node registers, renews and deregisters its `OwnInstance` in the app
+/// `infra.discovery`, where clients and peers find it.
 extension Node {
     mutating func announce(_ address: String, secure: String?, in step: inout Step) {
         own.announce(address, secure: secure)

@@ -28,7 +28,7 @@ package struct Node {
     var watches: Watches
     var cluster: Cluster
     var newest = NewestInstances()
-    var own: SelfRegistration
+    var own: OwnInstance
     var store: StoreQueue
     var restoration: Restoration
     /// The inputs that have allowed probes and checks, for `startOver`.
@@ -72,7 +72,7 @@ package struct Node {
         pauses = PauseDetector(lease: settings.lease, now: now)
         crashes = CrashDetector(now: now)
         checks = HealthMonitor(id: id, settings: settings, hashSeed: seed, now: now)
-        own = SelfRegistration(settings: settings)
+        own = OwnInstance(settings: settings)
         watches = Watches(settings: settings, nodesAppKey: own.key.app, at: moment)
         cluster = Cluster(id: id, settings: settings, now: now)
         store = StoreQueue(settings: settings, now: now)

@@ -2,7 +2,7 @@
 ///
 /// No other program may write that instance. This node never evicts it. The peers hold it under a
 /// lease, which this node renews.
-struct SelfRegistration {
+struct OwnInstance {
     /// Two nodes with the same hostname would otherwise outdo each other without end.
     private static let contestPause = 10 * TimeSpan.second
 
