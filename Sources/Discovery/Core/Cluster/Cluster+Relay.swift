@@ -40,7 +40,7 @@ extension Cluster {
         }
         let present = members.first { peers[$0].target != nil }
         let reachable = members.filter { peers[$0].isReachable }
-        // The relay is of the newest release, because an older node drops what it cannot read.
+        // Nodes with more capabilities come first, because an older node drops what it cannot read.
         let tiers =
             [Capabilities.shaping, .traffic].map { needed in
                 reachable.filter { peers[$0].capabilities.contains(needed) }

@@ -109,7 +109,7 @@ struct CheckedInstance {
 
     /// Whether an indirect check has ended against the instance. No report says so.
     var isDown: Bool { timeout != nil || port?.refusal != nil }
-    /// Whether a time-out keeps the instance out of the lists.
+    /// Whether a time-out keeps the instance out of traffic.
     var isOut: Bool { timeout?.listing == .out }
     var outSince: Instant? { isOut ? timeout?.firstOut : nil }
     var isPastRemoveAfter: Bool { timeout?.unlistedAddress != nil }

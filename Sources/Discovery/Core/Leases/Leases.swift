@@ -165,7 +165,7 @@ struct Leases {
         if zones[zone].count == 0, !zones[zone].isTroubled { free(zone) }
     }
 
-    /// The hot path: one store while the instance is fresh. `renewed` is before now if the client
+    /// The hot path: one write to memory for a fresh lease. `renewed` is before now if the client
     /// renewed at another node. A time before the last renewal changes nothing.
     mutating func renew(_ slot: Slot, at renewed: Instant, isHere: Bool = false) {
         let index = Int(slot)

@@ -26,8 +26,8 @@ package struct Lineage: Equatable, Sendable {
 
     /// Why a node with this lineage keeps the unconfirmed store of `other` out; nil if it does not.
     ///
-    /// Only the older of two unconfirmed stores can fail. A store counts what its own node has
-    /// forgotten as known, so the two cannot both have forgotten what the other has missed.
+    /// Of two stores that are unconfirmed for their age, only the older can fail: each counts what
+    /// its own node has forgotten as known. A store with another cluster's name fails at any age.
     func refusal(of other: Lineage, at wall: WallTime) -> Transaction.Refusal? {
         guard let store = other.unconfirmed, !lacksHistory || unconfirmed != nil else { return nil }
         // This node's own store may be foreign. If both stores may be, the older one fails.

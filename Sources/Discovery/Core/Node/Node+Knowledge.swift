@@ -2,8 +2,8 @@
 ///
 /// A node loads such a store as *unconfirmed* and serves from it, so that a whole cluster can
 /// return from its disks. The first peer with history judges the store, whichever of the two calls.
-/// Until then, records pass only between nodes that hold the same unconfirmed store: a peer without
-/// history that takes the records takes their fate too. A node whose store fails starts over.
+/// Until then, records pass only between nodes that hold the same unconfirmed store. A peer without
+/// history that takes these records becomes unconfirmed too. If the store fails, all start over.
 ///
 /// bilibili nodes, and nodes of release 1.5 without history, cannot share a store's fate. They are
 /// sent the records all the same, so that no service is cut off. A request of release 1.5 does not
@@ -38,7 +38,7 @@ extension Node {
             share(store, named: peer.formerName)
             if restoration.knowledge.unconfirmed != store { return false }
         } else if own.unconfirmed != nil {
-            // What such a peer has forgotten must not count as known to the unconfirmed store.
+            // The peer has no history. Its `forgottenUntil` would make this store look newer.
             return true
         }
         if let until = peer.forgottenUntil {
@@ -110,9 +110,8 @@ extension Node {
         }
     }
 
-    /// Called when an instance with a lease takes the key of a permanent one. Its tombstone will
-    /// not outlast a store that has the permanent one. A node without history must not keep a
-    /// peer's store out for that.
+    /// Called when an instance with a lease replaces a permanent one, which an old store could
+    /// bring back. That counts as a forgotten removal, unless this node has no history to judge by.
     mutating func noteEndOfPermanence(in version: RecordVersion) {
         if restoration.hasHistory { removals.noteForgotten(until: version) }
     }

@@ -21,7 +21,7 @@ extension Node {
         load(stored, in: &step)
     }
 
-    /// A node with an unconfirmed store serves only after its seeds have had their say.
+    /// With an unconfirmed store, the node waits for its seeds as long as an empty node does.
     mutating func start(at now: Instant) {
         let isConfirmed = restoration.knowledge.unconfirmed == nil
         cluster.start(canServe: isConfirmed && watches.readiness.hasRestoredAll, at: now)

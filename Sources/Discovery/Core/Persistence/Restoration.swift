@@ -18,7 +18,8 @@ struct Restoration {
 
     init(began: WallTime) { (self.began, writesSince) = (began, began) }
 
-    /// Writes are told from the store's rows by their versions, which follow the clock.
+    /// Only its version distinguishes a new write from a stored row, so these times follow a clock
+    /// that is set back.
     mutating func noteClockSetBack(to wall: WallTime) {
         began = wall - .nanosecond
         writesSince = min(writesSince, began)

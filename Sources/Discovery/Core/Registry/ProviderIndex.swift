@@ -49,8 +49,8 @@ extension Registry {
     }
 
     /// Whether the instance is a copy that gives way to its provider's own registration, whatever
-    /// the state of that registration. A source has one mirror, so one copy in two zones
-    /// has moved, and the older gives way.
+    /// the state of that registration. If two zones have a copy with the same hostname, the
+    /// provider has moved, and the older copy gives way.
     func isSuperseded(_ slot: Slot) -> Bool {
         let (copy, one) = (self[slot], self[slot].key)
         guard one.isOfCopy else { return false }

@@ -2,9 +2,9 @@
 /// it; no record holds it. `Standing` says how each value counts for traffic rules.
 package enum Liveness: CaseIterable, Comparable, Sendable {
     case healthy
-    /// Nothing speaks for or against the instance, so it stays listed.
+    /// Nothing speaks for or against the instance, so it keeps its traffic.
     case unknown
-    /// The instance is listed only while its app fails open.
+    /// The instance takes traffic only while its app fails open.
     case unreachable
     case failing
 
