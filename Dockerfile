@@ -6,7 +6,7 @@ FROM ${BUILD_IMAGE} AS build
 # The URL of a Debian mirror, in place of the base image's package sources.
 ARG MIRROR=
 WORKDIR /source
-COPY config/deps.sh config/release/oci/sources.sh /setup/
+COPY config/deps.sh config/oci/sources.sh /setup/
 RUN /setup/sources.sh "$MIRROR" && /setup/deps.sh make && /setup/deps.sh
 COPY . .
 # `profiled` gives a faster program, and takes twice as long.
@@ -16,7 +16,7 @@ RUN make "$TARGET" && strip --strip-debug -o /discovery .build/release/discovery
 
 FROM ${RUN_IMAGE}
 ARG MIRROR=
-COPY config/deps.sh config/release/oci/sources.sh /setup/
+COPY config/deps.sh config/oci/sources.sh /setup/
 RUN /setup/sources.sh "$MIRROR" \
     && /setup/deps.sh ca-certificates libevent-core-2.1-7 libevent-extra-2.1-7 libexpat1 \
         libnghttp2-14 libsqlite3-0 libssl3 libstdc++6 zlib1g \

@@ -63,7 +63,7 @@ def test_a_first_process_that_crashes_ends_although_nobody_reads_its_log(program
 
 @pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs a clone")
 def test_git_for_windows_checks_the_scripts_out_with_line_feeds():
-    for path in ["config/release/oci/sources.sh", "config/deps.sh", "config/demo/provider.sh",
+    for path in ["config/oci/sources.sh", "config/deps.sh", "config/demo/provider.sh",
                  "Makefile"]:
         text = subprocess.run(
             ["git", "-c", "core.autocrlf=true", "-c", "safe.directory=*", "cat-file", "--filters",
