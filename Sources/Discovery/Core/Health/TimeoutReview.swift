@@ -9,7 +9,6 @@ struct TimeoutReview {
         let listing: Timeout.Listing
         let began: Instant
         let isOfMass: Bool
-
     }
 
     /// An instance that times out, with what is known of that.

@@ -209,7 +209,8 @@ extension World {
         reply(
             to: request.sender, from: host,
             Delivery.reply(
-                answer, to: peer, isToBilibili: isToBilibili, wall: host.clock.moment(at: now).wall),
+                answer, to: peer, isToBilibili: isToBilibili,
+                wall: host.clock.moment(at: now).wall),
             ClientAnswer(code: answer.code, seen: nil))
     }
 

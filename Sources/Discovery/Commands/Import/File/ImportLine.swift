@@ -44,8 +44,7 @@ struct ImportLine {
                 let line = lines[index]
                 let forms = try lines[index].forms(
                     beside: held[line.instance.key.names], at: registry)
-                // Of several lines for one instance, the first counts.
-                (before[line.key], after[line.key]) = (forms.before, after[line.key] ?? forms.after)
+                (before[line.key], after[line.key]) = (forms.before, forms.after)
             }
             for index in indices {
                 let key = lines[index].key

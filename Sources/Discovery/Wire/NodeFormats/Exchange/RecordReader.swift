@@ -94,7 +94,7 @@ enum RecordReader {
         var (number, packed, source) = (0 as UInt8, 0..<0, 0..<0)
         var (health, headers): (Health?, [CheckHeader]) = (nil, [])
         var (registered, upSince, healthAge) = (WallTime.epoch, WallTime.epoch, TimeSpan.zero)
-        var (age, amendment): (TimeoutReport?, Amendment?) = (nil, nil)
+        var (report, amendment): (TimeoutReport?, Amendment?) = (nil, nil)
         var (actions, ages, port): (ActionVersions?, [TimeSpan], OpenPort?) = (nil, [], nil)
         var servingSince: WallTime?
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
@@ -107,7 +107,7 @@ enum RecordReader {
             case .source: source = try value.range()
             case .health: health = try Self.health(value.reader(), bytes)
             case .healthAge: healthAge = try value.duration()
-            case .age: age = try Self.timeoutReport(value.reader(), bytes)
+            case .timeoutReport: report = try Self.timeoutReport(value.reader(), bytes)
             case .openPort: port = try openPort(value.reader(), bytes)
             case .amendment: amendment = try Self.amendment(value.reader(), bytes)
             case .actions: actions = try actionVersions(value.reader(), bytes)
@@ -124,7 +124,7 @@ enum RecordReader {
             content: content, status: status, registered: registered, upSince: upSince)
         if sourceSizes.contains(source.count) { state.source = bytes.copy(source) }
         (state.health, state.checkHeaders, state.servingSince) = (health, headers, servingSince)
-        (state.healthAge, state.timeoutReport, state.openPort) = (healthAge, age, port)
+        (state.healthAge, state.timeoutReport, state.openPort) = (healthAge, report, port)
         (state.amendment, state.actionVersions, state.heartbeatAges) = (amendment, actions, ages)
         return state
     }

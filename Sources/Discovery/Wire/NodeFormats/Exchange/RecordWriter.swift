@@ -63,12 +63,12 @@ enum RecordWriter {
             }
         }
         out.append(Field.healthAge, duration: state.healthAge)
-        if let age = state.timeoutReport {
-            out.append(Field.age) { out in
-                out.append(Schema.Timeout.health) { append(age.health, to: &$0) }
-                out.append(Schema.Timeout.check, varint: UInt64(age.check))
-                out.append(Schema.Timeout.age, duration: age.age)
-                if age.isOfMassTimeout {
+        if let report = state.timeoutReport {
+            out.append(Field.timeoutReport) { out in
+                out.append(Schema.Timeout.health) { append(report.health, to: &$0) }
+                out.append(Schema.Timeout.check, varint: UInt64(report.check))
+                out.append(Schema.Timeout.age, duration: report.age)
+                if report.isOfMassTimeout {
                     out.append(Schema.Timeout.isOfMassTimeout, flag: true)
                 }
             }

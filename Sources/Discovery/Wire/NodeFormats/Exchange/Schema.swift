@@ -192,7 +192,7 @@ enum Schema {
         case health = 6
         case checkHeaders = 7
         case healthAge = 8
-        case age = 9
+        case timeoutReport = 9
         case amendment = 10
         case actions = 11
         case heartbeats = 12
