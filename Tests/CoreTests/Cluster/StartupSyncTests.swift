@@ -66,6 +66,14 @@ struct StartupSyncTests {
         #expect(Start([]).node.takeJoined())
     }
 
+    @Test(arguments: [1, 2, 5_000])
+    func `a node copies from a later release that has further buckets`(further: Int) {
+        let start = Start(["d2"])
+        let digests: [UInt64] = [0, 5] + Array(repeating: 0, count: 14 + further)
+        start.answer("d2", .answered(.digests(digests, isComplete: true)))
+        #expect(start.parts("d2") == [[1]] && !start.node.takeJoined())
+    }
+
     @Test func `all configured nodes are asked at once, and nothing is known yet`() {
         let start = Start(["d2", "d3"])
         #expect(start.calls.map(\.address) == ["d2", "d3"])
