@@ -232,7 +232,7 @@ class Manifest(unittest.TestCase):
 
     def test_a_typo_is_named(self):
         self.assertIn("DISCOVERY_TARGETS is qiuck; it must be", self.dump("qiuck").stderr)
-        self.assertIn("There are Client", run("make", "test-only", "NAME=CoreTest.Poll").stderr)
+        self.assertIn(" CommandTests ", run("make", "test-only", "NAME=CoreTest.Poll").stderr)
 
     def test_warnings_stop_only_a_strict_build(self):
         for target in ["try", "run", "test", "test-all", "install"]:
