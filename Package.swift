@@ -131,7 +131,8 @@ let testSupport: [Target] = [
         dependencies: [
             "DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryWire", "CDiscoveryZlib",
         ],
-        path: "Tests/Simulation/Simulator", exclude: ["README.md"], swiftSettings: .strict),
+        path: "Tests/Simulation/Simulator", exclude: ["README.md", "FAULTS.md"],
+        swiftSettings: .strict),
 ]
 
 let quickTests: [Target] = [
