@@ -5,8 +5,8 @@
 /// time, and a node whose clock is more than a day away from the others does not use it. Smaller
 /// errors lose nothing. The time is the `Date` of each response (`PeerReply.wall`).
 ///
-/// Of two running nodes, neither can tell which clock is wrong. With a partition or a restart, a
-/// wrong clock can still reorder writes or skip a warm-up.
+/// Two nodes alone cannot tell whose clock is wrong. With a partition or a restart, a wrong clock
+/// can still reorder writes or skip a warm-up.
 struct ClusterClock {
     /// What is added to this node's own clock.
     private(set) var correction: TimeSpan = .zero

@@ -26,8 +26,8 @@ package struct Lineage: Equatable, Sendable {
 
     /// Why a node with this lineage keeps the unconfirmed store of `other` out; nil if it does not.
     ///
-    /// Of two stores that are unconfirmed for their age, only the older can fail: each counts what
-    /// its own node has forgotten as known. A store with another cluster's name fails at any age.
+    /// A store that is unconfirmed for its age cannot refuse a newer store, because each counts
+    /// what its own node has forgotten as known. A foreign store can fail at any age.
     func refusal(of other: Lineage, at wall: WallTime) -> Transaction.Refusal? {
         guard let store = other.unconfirmed, !lacksHistory || unconfirmed != nil else { return nil }
         // This node's own store may be foreign. If both stores may be, the older one fails.

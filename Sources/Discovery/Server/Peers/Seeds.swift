@@ -24,8 +24,7 @@ struct Seeds: Equatable {
             if seed.isName, !names.contains(seed.host) { names.append(seed.host) }
             let all = Set(addresses(seed.host)).sorted()
             if node.zone == zone, seed.port == own.port, Self.areOwnMachine(all, own) { continue }
-            // Of a name with IPv4 and IPv6 addresses, only those of this node's family become
-            // seeds.
+            // A name with IPv4 and IPv6 addresses gives seeds only in this node's family.
             let sameFamily = all.filter { $0.contains(":") == own.host.contains(":") }
             let hosts = sameFamily.isEmpty ? all : sameFamily
             guard hosts.count > 1 else {
