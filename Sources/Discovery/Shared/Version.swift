@@ -1,4 +1,4 @@
 /// The version that `discovery --version` and `/metrics` show.
 package enum Version {
-    package static let number = "1.5.0"
+    package static let number = "1.6.0"
 }
