@@ -33,7 +33,19 @@ final class ChildProcess {
         id = try Self.spawn(
             program, [program] + arguments,
             environment.merging(Self.sanitizerOptions) { mine, _ in mine }.map { "\($0)=\($1)" },
-            input: input, output: outputStart, errors: errorsStart)
+            input: input, output: outputStart, errors: errorsStart, group: Self.group.get())
+    }
+
+    /// The process group of all children. Its leader kills the group when this process ends, even
+    /// by a crash. A node that lived on would keep calling its seeds' ports, and bring its
+    /// instances into the cluster of a later test that got one of these ports.
+    private static let group = Result {
+        // The other end stays open for the life of this process, and nothing is written to it.
+        let (_, leaderEnd) = try makePipe()
+        defer { close(leaderEnd) }
+        return try spawn(
+            "/bin/sh", ["sh", "-c", "read line <&1; kill -KILL -$$"], [], input: "/dev/null",
+            output: leaderEnd, errors: leaderEnd, group: 0)
     }
 
     private static let sanitizerOptions = ProcessInfo.processInfo.environment.filter {
@@ -87,9 +99,10 @@ final class ChildProcess {
         return (ends[0], ends[1])
     }
 
+    /// With `group` 0, the child leads a new process group.
     private static func spawn(
         _ program: String, _ arguments: [String], _ environment: [String], input: String,
-        output: Int32, errors: Int32
+        output: Int32, errors: Int32, group: pid_t
     ) throws -> pid_t {
         var actions = unsafe posix_spawn_file_actions_t()
         unsafe posix_spawn_file_actions_init(&actions)
@@ -114,8 +127,9 @@ final class ChildProcess {
             unsafe sigaddset(&standard, number)
         }
         unsafe posix_spawnattr_setsigdefault(&attributes, &standard)
-        unsafe posix_spawnattr_setflags(
-            &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
+        unsafe posix_spawnattr_setpgroup(&attributes, group)
+        let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP
+        unsafe posix_spawnattr_setflags(&attributes, Int16(flags))
         var words = unsafe arguments.map { unsafe strdup($0) } + [nil]
         var variables = unsafe environment.map { unsafe strdup($0) } + [nil]
         defer {
