@@ -16,7 +16,7 @@ extension SideBySideTests {
             }
             let id = try #require(Int(String(decoding: crash.standardOutputContent, as: UTF8.self)))
             // A process that has ended has no program, even before it is reaped.
-            #expect(try eventually { !FileManager.default.fileExists(atPath: "/proc/\(id)/exe") })
+            #expect(eventually { !FileManager.default.fileExists(atPath: "/proc/\(id)/exe") })
         }
     }
 }
