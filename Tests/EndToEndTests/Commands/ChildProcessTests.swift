@@ -6,11 +6,18 @@ import Testing
 
 extension SideBySideTests {
     struct ChildProcessTests {
-        @Test func `a child does not outlive tests that crash`() async throws {
+        @Test func `a paused child does not outlive tests that crash`() async throws {
             let crash = try await #require(
                 processExitsWith: .signal(SIGKILL), observing: [\.standardOutputContent]
             ) {
-                let child = try ChildProcess("/bin/sleep", ["60"])
+                // Like a node, this child survives SIGHUP.
+                let script = "trap '' HUP; kill -STOP $$; exec /bin/sleep 60"
+                let child = try ChildProcess("/bin/sh", ["-c", script])
+                let stat = "/proc/\(child.id)/stat"
+                try #require(
+                    try eventually {
+                        try String(contentsOfFile: stat, encoding: .utf8).contains(") T ")
+                    })
                 try FileHandle.standardOutput.write(contentsOf: Data("\(child.id)".utf8))
                 withExtendedLifetime(child) { _ = raise(SIGKILL) }
             }

@@ -40,12 +40,16 @@ final class ChildProcess {
     /// by a crash. A node that lived on would keep calling its seeds' ports, and bring its
     /// instances into the cluster of a later test that got one of these ports.
     private static let group = Result {
-        // The other end stays open for the life of this process, and nothing is written to it.
-        let (_, leaderEnd) = try makePipe()
+        // The own end stays open for the life of this process. The leader waits for it to close.
+        let (ownEnd, leaderEnd) = try makePipe()
         defer { close(leaderEnd) }
-        return try spawn(
-            "/bin/sh", ["sh", "-c", "read line <&1; kill -KILL -$$"], [], input: "/dev/null",
-            output: leaderEnd, errors: leaderEnd, group: 0)
+        // If a child is paused when this process ends, the kernel sends SIGHUP to the whole group.
+        let script = "trap '' HUP; echo; read line <&1; kill -KILL -$$"
+        let leader = try spawn(
+            "/bin/sh", ["sh", "-c", script], [], input: "/dev/null", output: leaderEnd,
+            errors: leaderEnd, group: 0)
+        _ = try FileHandle(fileDescriptor: ownEnd).read(upToCount: 1)
+        return leader
     }
 
     private static let sanitizerOptions = ProcessInfo.processInfo.environment.filter {
