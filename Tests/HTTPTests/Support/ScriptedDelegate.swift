@@ -41,7 +41,7 @@ final class ScriptedDelegate: LoopDelegate {
             events.add(.received(ticket, text))
         } else if path.hasPrefix("/now") {
             loop.reply(ticket, Self.okHead, text.utf8.span)
-        } else if path.hasPrefix("/status/"), let status = Int(path.suffix(3)) {
+        } else if let status = number(after: "/status/", in: path, within: 200...599) {
             let head = ReplyHead(status: status, reason: "Empty", contentType: "text/plain")
             if path.contains("shared") {
                 loop.reply(ticket, head, SharedBody([UInt8](repeating: 0x62, count: 1 << 20)))
@@ -62,7 +62,7 @@ final class ScriptedDelegate: LoopDelegate {
             let now = loop.monotonicNanoseconds
             alarm = (ticket, now, now + 50_000_000)
             loop.setDeadline(monotonicNanoseconds: now + 50_000_000)
-        } else if path.hasPrefix("/shared/"), let count = Int(path.dropFirst("/shared/".count)) {
+        } else if let count = number(after: "/shared/", in: path, within: 0...(8 << 20)) {
             let body = shared[count] ?? SharedBody((0..<count).map { UInt8(0x61 + $0 % 23) })
             shared[count] = body
             loop.reply(ticket, Self.okHead, body)
@@ -93,6 +93,16 @@ final class ScriptedDelegate: LoopDelegate {
             if logsAll { events.add(.received(ticket, text)) }
             due.append((ticket, text))
         }
+    }
+
+    /// The last part of `path`. A fuzzed path can end in any number, and is then only echoed.
+    private func number(
+        after prefix: String, in path: String, within range: ClosedRange<Int>
+    ) -> Int? {
+        guard path.hasPrefix(prefix), let last = path.split(separator: "/").last,
+            let number = Int(last), range.contains(number)
+        else { return nil }
+        return number
     }
 
     func servesStreams(on listener: Int) -> Bool { true }
