@@ -119,7 +119,8 @@ let testSupport: [Target] = [
     .target(
         name: "TestSupport",
         dependencies: [
-            "DiscoveryCore", "CDiscoveryNghttp2", "CDiscoveryOpenSSL", "CDiscoveryZlib",
+            "DiscoveryCore", "CLibevent", "CDiscoveryNghttp2", "CDiscoveryOpenSSL",
+            "CDiscoveryZlib",
         ],
         path: "Tests/Support/TestSupport", swiftSettings: .strict),
     .target(

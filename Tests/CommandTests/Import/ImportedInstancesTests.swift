@@ -12,7 +12,7 @@ import Testing
         Thread.detachNewThread {
             let listener = TestSocket(accepted: descriptor)
             for number in 0..<3 where listener.isReadable(within: TestSocket.waitMilliseconds) {
-                let caller = TestSocket(accepted: accept(descriptor, nil, nil))
+                let caller = TestSocket(accepted: LoopbackSocket.accept(descriptor, blocks: true))
                 guard caller.receiveSome() != nil, number < 2 else { continue }
                 caller.send("HTTP/1.0 200 OK\r\nContent-Length: 10\r\n\r\n{\"code\":0}")
                 while caller.receiveSome() != nil {}

@@ -6,6 +6,15 @@ import Testing
 
 extension SideBySideTests {
     struct ChildProcessTests {
+        @Test func `a child inherits no descriptor of another test`() throws {
+            let descriptor = fcntl(STDERR_FILENO, F_DUPFD, 100)
+            try #require(descriptor >= 100)
+            defer { close(descriptor) }
+            let child = try ChildProcess("/bin/sh", ["-c", "ls /proc/$$/fd; :"])
+            #expect(child.waitForEnd(within: patienceSeconds) == .exited(0))
+            #expect(child.output.lines == ["0", "1", "2"])
+        }
+
         @Test func `a paused child does not outlive tests that crash`() async throws {
             let crash = try await #require(
                 processExitsWith: .signal(SIGKILL), observing: [\.standardOutputContent]

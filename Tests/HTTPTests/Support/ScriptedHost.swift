@@ -91,7 +91,7 @@ private final class Acceptor: Sendable {
     func run() {
         var threads: [Thread] = []
         while true {
-            let descriptor = accept(listener, nil, nil)
+            let descriptor = LoopbackSocket.accept(listener, blocks: true)
             if descriptor < 0 { break }
             let index: Int? = state.withLock { state in
                 if state.isOver { return nil }

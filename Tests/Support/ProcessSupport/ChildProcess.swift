@@ -30,9 +30,9 @@ final class ChildProcess {
         }
         output = OutputReader(outputEnd)
         errors = OutputReader(errorsEnd)
-        id = try Self.spawn(
-            program, [program] + arguments,
-            environment.merging(Self.sanitizerOptions) { mine, _ in mine }.map { "\($0)=\($1)" },
+        let variables = environment.merging(Self.sanitizerOptions) { mine, _ in mine }
+        id = try spawn(
+            program, arguments, environment: variables.map { "\($0)=\($1)" },
             input: input, output: outputStart, errors: errorsStart, group: Self.group.get())
     }
 
@@ -45,9 +45,7 @@ final class ChildProcess {
         defer { close(leaderEnd) }
         // If a child is paused when this process ends, the kernel sends SIGHUP to the whole group.
         let script = "trap '' HUP; echo; read line <&1; kill -KILL -$$"
-        let leader = try spawn(
-            "/bin/sh", ["sh", "-c", script], [], input: "/dev/null", output: leaderEnd,
-            errors: leaderEnd, group: 0)
+        let leader = try spawn("/bin/sh", ["-c", script], output: leaderEnd, errors: leaderEnd)
         _ = try FileHandle(fileDescriptor: ownEnd).read(upToCount: 1)
         return leader
     }
@@ -101,48 +99,5 @@ final class ChildProcess {
             throw Failure("no pipe: errno \(errno)")
         }
         return (ends[0], ends[1])
-    }
-
-    /// With `group` 0, the child leads a new process group.
-    private static func spawn(
-        _ program: String, _ arguments: [String], _ environment: [String], input: String,
-        output: Int32, errors: Int32, group: pid_t
-    ) throws -> pid_t {
-        var actions = unsafe posix_spawn_file_actions_t()
-        unsafe posix_spawn_file_actions_init(&actions)
-        defer { unsafe posix_spawn_file_actions_destroy(&actions) }
-        unsafe posix_spawn_file_actions_addopen(&actions, 0, input, O_RDWR | O_NOCTTY, 0)
-        unsafe posix_spawn_file_actions_adddup2(&actions, output, 1)
-        unsafe posix_spawn_file_actions_adddup2(&actions, errors, 2)
-        // What the test runner left open would count against the child's limit.
-        for descriptor: Int32 in 3..<64 where fcntl(descriptor, F_GETFD) == 0 {
-            unsafe posix_spawn_file_actions_addclose(&actions, descriptor)
-        }
-        var attributes = posix_spawnattr_t()
-        unsafe posix_spawnattr_init(&attributes)
-        defer { unsafe posix_spawnattr_destroy(&attributes) }
-        // Signals as a shell would leave them, whatever the test runner blocks or ignores.
-        var none = sigset_t()
-        unsafe sigemptyset(&none)
-        unsafe posix_spawnattr_setsigmask(&attributes, &none)
-        var standard = sigset_t()
-        unsafe sigemptyset(&standard)
-        for number in [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGPIPE, SIGCHLD] {
-            unsafe sigaddset(&standard, number)
-        }
-        unsafe posix_spawnattr_setsigdefault(&attributes, &standard)
-        unsafe posix_spawnattr_setpgroup(&attributes, group)
-        let flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP
-        unsafe posix_spawnattr_setflags(&attributes, Int16(flags))
-        var words = unsafe arguments.map { unsafe strdup($0) } + [nil]
-        var variables = unsafe environment.map { unsafe strdup($0) } + [nil]
-        defer {
-            unsafe words.forEach { unsafe free($0) }
-            unsafe variables.forEach { unsafe free($0) }
-        }
-        var id: pid_t = 0
-        let code = unsafe posix_spawn(&id, program, &actions, &attributes, &words, &variables)
-        guard code == 0 else { throw Failure("\(program) does not start: errno \(code)") }
-        return id
     }
 }

@@ -1,6 +1,10 @@
+import CLibevent  // For accept4.
 import Glibc
 
 /// Sockets on loopback as bare descriptors, for the tests' own servers and for `TestSocket`.
+///
+/// Each is made with close-on-exec. Otherwise the child of another test could inherit it, and its
+/// peer would never see it close.
 package enum LoopbackSocket {
     /// Returns the bound port. With 0 the system chooses a free one.
     package static func bind(_ descriptor: Int32, host: String = "127.0.0.1", port: UInt16 = 0)
@@ -45,9 +49,9 @@ package enum LoopbackSocket {
     }
 
     /// Negative if nobody waits.
-    package static func accept(_ listener: Int32) -> Int32 {
-        let descriptor = Glibc.accept(listener, nil, nil)
-        if descriptor >= 0 { prepare(descriptor) }
+    package static func accept(_ listener: Int32, blocks: Bool = false) -> Int32 {
+        let descriptor = accept4(listener, nil, nil, O_CLOEXEC)
+        if descriptor >= 0 { prepare(descriptor, blocks: blocks) }
         return descriptor
     }
 
@@ -73,9 +77,8 @@ package enum LoopbackSocket {
         return descriptor
     }
 
-    private static func prepare(_ descriptor: Int32, blocks: Bool = false) {
+    private static func prepare(_ descriptor: Int32, blocks: Bool) {
         if !blocks { _ = fcntl(descriptor, F_SETFL, O_NONBLOCK) }
-        _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         var on: Int32 = 1
         unsafe setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &on, 4)
     }
