@@ -96,15 +96,15 @@ struct ChartPortTests {
     }
 
     @Test(arguments: [
-        ("http-web:80 grpc-api:90", "http:80 grpc:90 http-web:80 grpc-api:90"),
+        ("http-web:80 grpc-api:90", "http:80 grpc:90"),
         ("grpc:90=kubernetes.io/h2c", "grpc:90 h2c:90"),
         ("grpc:90=http http:91", "grpc:90 http:91 http:90"),
-        ("http-metrics:70", "http:70 http-metrics:70"),
+        ("http-metrics:70", "http:70"),
         ("http-web:80=https http-admin:81", "https:80 http-admin:81"),
         ("grpc:90 metrics:70=https", "grpc:90 metrics+https:70"),
         ("http:80 telemetry:70=grpc", "http:80 grpc:70"),
     ])
-    func `a port keeps the scheme by which consumers of 1.2 find it`(ports: String, ends: String)
+    func `only a gRPC port that is declared as HTTP has two schemes`(ports: String, ends: String)
         throws
     {
         #expect(
@@ -114,14 +114,16 @@ struct ChartPortTests {
 
     @Test func `aliases leave a pod within the limit of addresses`() throws {
         let members = try ["10.0.0.1", "10.0.0.2"].flatMap { ip in
-            let ports = (1...20).map { #"{"name":"http-\#($0)","port":\#($0)}"# }
+            let ports = (1...20).map {
+                #"{"name":"grpc-\#($0)","port":\#($0),"appProtocol":"h2c"}"#
+            }
             return try ImportRig.slice(
                 SliceText.slice(
                     "s", [SliceText.pod("a", ip)], ports: "[\(ports.joined(separator: ","))]")
             ).members.map(\.member)
         }
         let addresses = WantedInstance(merging: members).addresses
-        #expect(addresses.count == 64 && addresses.count { $0.hasPrefix("http://") } == 40)
+        #expect(addresses.count == 64 && addresses.count { $0.hasPrefix("grpc://") } == 40)
     }
 
     @Test(arguments: charts + conventions)

@@ -87,21 +87,6 @@ extension ReconcilerTests {
         #expect(rig.write() == 10_000)
     }
 
-    @Test func `a mark of release 1_2 is removed from a listed pod`() throws {
-        try rig.list([slice(0..<1)])
-        rig.write()
-        let (key, pod) = try #require(rig.registry.first)
-        let text = """
-            {"status":1,"addrs":["http://10.0.0.0:80"],
-            "metadata":{"port.http":"80","discovery.machine":"worker-p0",
-            "discovery.spared":"12/12"}}
-            """
-        rig.registry[key] = WantedInstance(try API.ImportedInstance(partial: text))
-        rig.reconciler = Reconciler(allowsMassCancel: false)
-        try rig.list([slice(0..<1)])
-        #expect(rig.write() == 1 && rig.registry[key] == pod)
-    }
-
     @Test func `two importers with one name notice each other, and one alone does not`() throws {
         let other = ImportRig()
         for round in 0..<8 {

@@ -109,27 +109,6 @@ struct ReconcilerTests {
         }
     }
 
-    @Test func `a pod that fitted the limit in release 1_2 is still registered`() throws {
-        let ports = #"[{"name":"http-web","port":80}]"#
-        func expect(_ ip: String, limit: Int, _ addresses: [String])
-            throws
-        {
-            rig.addressesMax = limit
-            try rig.list([Text.slice("s", [Text.pod("a", ip)], ports: ports)])
-            rig.write()
-            let (key, pod) = try #require(rig.registry.first)
-            #expect(pod.addresses == addresses && pod.status == .up)
-            #expect(rig.reconciler.digest == pod.digest(as: key))
-        }
-        try expect("10.0.0.1", limit: 1, ["http-web://10.0.0.1:80"])
-        try expect("10.0.0.2", limit: 1, ["http-web://10.0.0.2:80"])
-        #expect(rig.reconciler.refused.count == 1)
-        // A node that refuses every form ends the attempts.
-        try expect("10.0.0.3", limit: 0, ["http-web://10.0.0.2:80"])
-        try expect("10.0.0.2", limit: 2, ["http://10.0.0.2:80", "http-web://10.0.0.2:80"])
-        #expect(rig.reconciler.refused.isEmpty)
-    }
-
     @Test func `a pod keeps the 32 best ports of a slice`() throws {
         let ports = String(Text.ports(100).dropLast()) + #",{"name":"http","port":8080}]"#
         let slice = try ImportRig.slice(Text.slice("s", [Text.pod("a")], ports: ports))

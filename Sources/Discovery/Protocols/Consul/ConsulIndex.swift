@@ -7,8 +7,8 @@ internal import DiscoveryProtocolKit
 /// counts hundredths of a second since 2025. That keeps an index below 10^14 until 2056, which
 /// LuaJIT prints in full and a double holds exactly.
 struct ConsulIndex: Comparable {
-    /// Release 1.1 gave out the timestamps of views, which lie above this.
-    static let limit: Int64 = 1_000_000_000_000_000
+    /// No node gives out so great an index. A greater one from a client could overflow.
+    static let limit: UInt64 = 1_000_000_000_000_000
     private static let epoch = WallTime.epoch + 1_735_689_600 * TimeSpan.second
     private static let tickLength = 10 * TimeSpan.millisecond
     private static let hashCount: Int64 = 1_000
@@ -75,7 +75,7 @@ struct ConsulIndex: Comparable {
 struct ConsulWait: BlockingQuery {
     /// How long a client waits whose index may be that of another data centre: kratos passes each
     /// one's to the next. It is long enough for this node to catch up with another.
-    fileprivate static let grace = 500 * TimeSpan.millisecond
+    private static let grace = 500 * TimeSpan.millisecond
 
     private let known: ConsulIndex
     private let namesZone: Bool
@@ -127,29 +127,6 @@ struct ConsulWait: BlockingQuery {
         .wait(
             latest: LatestTimestamp.standIn(at: known.time, isOlder: isOlder, than: latest),
             hold: hold)
-    }
-}
-
-/// Holds a query with an index of release 1.1, which is the timestamp of a view. Such a node
-/// answers any shorter index at once, so a client that goes to and fro has to pause here.
-struct TimestampWait: BlockingQuery {
-    let known: Int64
-    let hold: TimeSpan
-    var stage = Stage.reading
-
-    enum Stage { case reading, pausing, waiting }
-
-    mutating func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep {
-        if stage == .waiting { return .respond() }
-        if stage == .reading, let latest = head.version?.latest, latest > known,
-            LatestTimestamp.differ(latest, known)
-        {
-            stage = .pausing
-            let later = LatestTimestamp.standIn(at: WallTime(latest), isOlder: false, than: latest)
-            return .wait(latest: later, hold: min(hold, ConsulWait.grace))
-        }
-        stage = .waiting
-        return .wait(latest: known, hold: hold - waited)
     }
 }
 

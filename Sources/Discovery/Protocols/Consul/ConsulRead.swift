@@ -158,10 +158,6 @@ struct ConsulRead {
         if list.kind == .keys {
             return .blocking(watched, KeyWait(hold: hold), encoders.shared(list))
         }
-        if index >= ConsulIndex.limit {
-            return .blocking(
-                watched, TimestampWait(known: index, hold: hold), encoders.shared(list))
-        }
         let wait = ConsulWait(ConsulIndex(index), hold: hold, namesZone: list.isOnlyZone)
         return .blocking(watched, wait, encoders.shared(list))
     }
@@ -169,11 +165,9 @@ struct ConsulRead {
     /// Clients begin with 0 or 1. Neither names a list.
     private static func index(_ query: Parameters) throws(Rejection) -> Int64 {
         let text = query.text("index") ?? "0"
-        // So LuaJIT prints an index of release 1.1.
-        if text.hasSuffix("e+18"), Double(text) != nil { return 0 }
         guard let index = UInt64(text) else {
             throw Rejection("Invalid index: it must be a whole number, got \(Message.quote(text))")
         }
-        return index == 1 ? 0 : Int64(clamping: index)
+        return index == 1 ? 0 : Int64(min(index, ConsulIndex.limit))
     }
 }

@@ -8,13 +8,12 @@ struct InstanceRow {
     enum Mark: Hashable {
         case state(InstanceState)
         case overdue, warning
-        /// Failing or unreachable. Links to pages of release 1.2 have this.
+        /// Failing or unreachable.
         case critical
 
         static let all = InstanceState.allCases.map(Mark.state) + [.overdue, .warning, .critical]
 
         init?(_ name: String) {
-            let name = name == "up" ? InstanceState.serving.name : name
             guard let mark = Self.all.first(where: { $0.name == name }) else { return nil }
             self = mark
         }

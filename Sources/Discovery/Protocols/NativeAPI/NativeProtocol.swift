@@ -11,7 +11,7 @@ package struct NativeProtocol: RegistryProtocol {
     /// brpc reads only an array. A client of one kind breaks on the form of the other.
     private enum ShapeSetting: String, CaseIterable { case map, array }
 
-    /// Events and lists of consumers have had this name since release 1.3.
+    /// Stored events have this name, and so have the lists of consumers.
     package static let name = "bilibili"
     package static let routingErrorHeaders = [NativeHeads.trace]
 

@@ -53,17 +53,13 @@ extension SideBySideTests {
             #expect(try index(reply) > before && reply.body == node.get(target).body)
         }
 
-        @Test func `an index of release 1.1 still blocks`() throws {
-            let (node, target) = (
-                try NodeProcess(Self.settings), "/v1/health/service/demo.app?stale"
-            )
+        @Test(arguments: [UInt64(Int64.max), .max])
+        func `the greatest index waits like any other, and overflows nothing`(known: UInt64) throws
+        {
+            let node = try NodeProcess(Self.settings)
             #expect(try node.register("a").code == 0)
-            let held = try hold(target, try node.latest(), at: node)
-            #expect(try node.register("b").code == 0)
-            #expect(try held.reply(within: 20).json.list.count == 2)
-            #expect(try node.get(target + "&index=1.798307658289e%2B18").json.list.count == 2)
-            let outdated = "\(target)&index=\(try node.latest() - (1 << 21) + 1)"
-            #expect(try seconds { _ = try node.get(outdated) } >= 0.4)
+            let target = "/v1/health/service/demo.app?dc=sh001&index=\(known)&wait=50ms"
+            #expect(try node.get(target).json.list.count == 1)
         }
 
         @Test func `a client with a newer list waits, and one with the same keeps its index`()

@@ -8,9 +8,8 @@ extension WantedInstance {
     private static let addressesMax = WireLimits().addrsMax
 
     /// A pod is in a slice for each Service and IP family, and may be in a further one while it
-    /// moves. If it serves in some of them, only those count. `isCompact`: an alias replaces its
-    /// port's scheme, so the pod has no more addresses than in release 1.2.
-    init(merging all: [EndpointSlice.Member], isCompact: Bool = false) {
+    /// moves. If it serves in some of them, only those count.
+    init(merging all: [EndpointSlice.Member]) {
         let serving = all.filter(\.isUp)
         let members = serving.isEmpty ? all : serving
         // Clients without a scheme take the first address.
@@ -22,7 +21,7 @@ extension WantedInstance {
                 scheme(port).map { "\($0)://\(ServerAddress(host: "\(ip)", port: port.number))" }
             }.filter { seen.insert($0).inserted }
         }
-        let main = urls { isCompact ? $0.alias ?? $0.scheme : $0.scheme }
+        let main = urls(with: \.scheme)
         // Aliases take only the room that the default limit leaves.
         let addresses = main + urls(with: \.alias).prefix(max(0, Self.addressesMax - main.count))
         var metadata: [String: String] = [:]
@@ -37,18 +36,13 @@ extension WantedInstance {
 }
 
 extension EndpointSlice.Member: InstanceClaim {
-    /// Release 1.2 marked pods with this key. A registration removes the mark.
-    private static let retiredKey = "discovery.spared"
-
-    static func instance(of claims: [Self], isCompact: Bool) -> WantedInstance {
-        WantedInstance(merging: claims, isCompact: isCompact)
-    }
+    static func instance(of claims: [Self]) -> WantedInstance { WantedInstance(merging: claims) }
 
     /// Of the metadata, slices give only the named ports, the main port and the machine.
     static func decidedPart(of held: WantedInstance) -> WantedInstance {
         let own = held.metadata.filter {
             $0.key.hasPrefix(PortRole.namePrefix)
-                || [PortRole.mainKey, Declarations.machineKey, retiredKey].contains($0.key)
+                || [PortRole.mainKey, Declarations.machineKey].contains($0.key)
         }
         return WantedInstance(status: held.status, addresses: held.addresses, metadata: own)
     }

@@ -7,7 +7,7 @@ struct ServicePort: Comparable {
     let name: String
     let number: UInt16
     let scheme: String
-    /// A second scheme, by which consumers of release 1.2 look for the port; nil if there is none.
+    /// The `appProtocol` of a gRPC port that is declared as HTTP, which gives it a second address.
     let alias: String?
     /// Whether the Service names it as its main port.
     let isNamedMain: Bool
@@ -30,8 +30,7 @@ struct ServicePort: Comparable {
         let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
         let candidates = [declared.lowercased(), name.lowercased(), client]
         isWeb = candidates.contains(where: Self.webSchemes.contains)
-        // The scheme that release 1.2 gave the port. Without an `appProtocol` it can be the port's
-        // name, so a port named `web` gets `web://`.
+        // Without an `appProtocol`, a port named `web` gets `web://`.
         let plain = candidates.first(where: Self.isScheme) ?? "tcp"
         let isOrdinary = role == .service || isNamedMain || isOnly
         // A client that looks for `http://` must not find a port over UDP or for metrics.
@@ -45,7 +44,7 @@ struct ServicePort: Comparable {
             !Self.isScheme(candidates[0])
                 || named == "grpc" && ["http", "http2", "h2c"].contains(plain)
         {
-            (scheme, alias) = (named, plain)
+            (scheme, alias) = (named, Self.isScheme(candidates[0]) ? plain : nil)
         } else {
             (scheme, alias) = (plain, nil)
         }

@@ -4,8 +4,8 @@ internal import DiscoveryCore
 protocol InstanceClaim {
     var isUp: Bool { get }
 
-    /// `claims`: at least one. `isCompact`: a smaller form, for a node that refuses the usual one.
-    static func instance(of claims: [Self], isCompact: Bool) -> WantedInstance
+    /// `claims`: at least one.
+    static func instance(of claims: [Self]) -> WantedInstance
     /// What the source decides of a registered instance. An operator's change to the rest stays.
     static func decidedPart(of held: WantedInstance) -> WantedInstance
     /// How the log names an instance that a node has refused.

@@ -188,8 +188,8 @@ struct Reconciler<Claim: InstanceClaim> {
         return Dictionary(uniqueKeysWithValues: all).compactMapValues(\.self)
     }
 
-    private func wanted(_ key: ImportKey, isCompact: Bool = false) -> WantedInstance? {
-        round.members[key].map { Claim.instance(of: $0.map(\.claim), isCompact: isCompact) }
+    private func wanted(_ key: ImportKey) -> WantedInstance? {
+        round.members[key].map { Claim.instance(of: $0.map(\.claim)) }
     }
 
     /// An orphan is in no part and not at the node in use, but may be at another node.
@@ -225,17 +225,11 @@ struct Reconciler<Claim: InstanceClaim> {
         return nil
     }
 
-    /// The form to offer next when a node has refused `sent`. The forms are, in this order:
-    ///
-    /// 1. the instance as the source wants it;
-    /// 2. its compact form, but only if the instance would otherwise keep a wrong status, because
-    ///    consumers may rely on the schemes that the compact form lacks;
-    /// 3. the registered instance with the wanted status.
+    /// A node that refuses an instance as the source wants it must still get its status.
     private func fallback(for key: ImportKey, after sent: WantedInstance) -> WantedInstance? {
-        guard let wanted = wanted(key) else { return nil }
-        let kept = registered[key]?.withStatus(of: wanted)
-        let compact = kept?.status == wanted.status ? nil : self.wanted(key, isCompact: true)
-        let forms = [wanted] + [compact, kept].compactMap(\.self).filter { $0 != wanted }
-        return zip(forms, forms.dropFirst()).first { $0.0 == sent }?.1
+        guard sent == wanted(key), let kept = registered[key]?.withStatus(of: sent) else {
+            return nil
+        }
+        return kept == sent ? nil : kept
     }
 }

@@ -34,9 +34,7 @@ struct WantedInstance: Equatable {
 extension WantedInstance: InstanceClaim {
     var isUp: Bool { status == .up }
 
-    static func instance(of claims: [WantedInstance], isCompact: Bool) -> WantedInstance {
-        claims[0]
-    }
+    static func instance(of claims: [WantedInstance]) -> WantedInstance { claims[0] }
 
     static func decidedPart(of held: WantedInstance) -> WantedInstance { held }
 
