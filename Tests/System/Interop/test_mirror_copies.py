@@ -1,6 +1,5 @@
 """What becomes of copies when their mirror restarts, is renamed, or loses its source."""
 import json
-import shlex
 import subprocess
 
 import pytest
@@ -29,16 +28,6 @@ def copy_once(programs, eureka, node, *flags, env=None):
     mirror.process.kill()
 
 
-def follow_advice(compared, eureka, node):
-    (line,) = [each for each in compared.stderr.splitlines() if "--prune" in each]
-    words = shlex.split(line.partition(": discovery ")[2].replace("URL", eureka.url))
-    if "not compared" in line:
-        # Such copies may be live, so the command still asks for --force.
-        assert subprocess.run([DISCOVERY, *words, "--server", node]).returncode == 1
-        words.append("--force")
-    subprocess.run([DISCOVERY, *words, "--server", node], check=True)
-
-
 @pytest.mark.parametrize("flags, metadata", [(["--zone", "sh001"], {"zone": "b"}), ([], {})])
 def test_a_restart_during_the_outage_of_a_zone_changes_no_copy(
         programs, eureka, node, flags, metadata):
@@ -55,40 +44,14 @@ def test_a_restart_during_the_outage_of_a_zone_changes_no_copy(
     assert list(before) == ["b"] and stored() == before
 
 
-def test_a_dry_run_names_copies_that_stand_twice(programs, eureka, node):
-    copy_once(programs, eureka, node)
-    copy_once(programs, eureka, node, "--name", "east")
-    compared = run("eureka", eureka.url, node, "--dry-run", "--name", "east")
-    assert compared.returncode == 1 and "2 providers" in compared.stderr
-    follow_advice(compared, eureka, node)
-    assert listed(node, "shop") == ["shop-1~mirror.east"]
-    compared = run("eureka", eureka.url, node, "--dry-run", "--name", "east")
-    assert (compared.returncode, compared.stderr) == (0, "")
-
-
-def test_a_dry_run_names_the_copies_of_an_abandoned_name(programs, eureka, node):
+def test_the_copies_of_an_abandoned_name_are_not_compared_but_can_be_pruned(programs, eureka, node):
     copy_once(programs, eureka, node)
     eureka.show(shop(instanceId="shop-2"))
     copy_once(programs, eureka, node, "--name", "east")
     compared = run("eureka", eureka.url, node, "--dry-run", "--name", "east")
-    assert compared.returncode == 0
-    follow_advice(compared, eureka, node)
+    assert compared.returncode == 0 and "under another --name" in compared.stderr
+    assert run("eureka", eureka.url, node, "--prune", "--force").returncode == 0
     assert listed(node, "shop") + listed(node, "pay") == ["shop-2~mirror.east"]
-
-
-def test_a_dry_run_names_the_copies_that_are_no_longer_selected(programs, eureka, node):
-    copy_once(programs, eureka, node)
-    follow_advice(run("eureka", eureka.url, node, "--dry-run", "--service", "shop"), eureka, node)
-    assert listed(node, "shop") + listed(node, "pay") == ["shop-1~mirror.eureka"]
-
-
-@pytest.mark.parametrize("kind", ["consul", "eureka"])
-def test_a_dry_run_names_the_copies_of_a_source_that_is_gone(programs, eureka, node, kind):
-    copy_once(programs, eureka, node)
-    compared = run(kind, f"http://127.0.0.1:{free_port()}", node, "--dry-run")
-    assert compared.returncode == 3
-    follow_advice(compared, eureka, node)
-    assert listed(node, "shop") + listed(node, "pay") == []
 
 
 def test_a_eureka_that_becomes_a_node_is_not_copied(programs, eureka, node):

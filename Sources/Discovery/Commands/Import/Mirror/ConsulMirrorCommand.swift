@@ -45,7 +45,7 @@ struct ConsulMirrorCommand: ClientCommand {
         var datacenter = dc?.lowercased() ?? ""
         // The copies of a Consul that is gone can still be removed by their name.
         if dc == nil, !options.prune || options.name == nil {
-            datacenter = try mirror.readingSource { () throws(CommandFailure) in
+            datacenter = try mirror.patiently { () throws(CommandFailure) in
                 try ConsulAPI.ownDatacenter(of: server)
             }
         }

@@ -26,7 +26,7 @@ struct Mirror {
     }
 
     /// A mirror that runs for good may start before the nodes and before its source.
-    private func patiently<Value>(_ attempt: () throws(CommandFailure) -> Value)
+    func patiently<Value>(_ attempt: () throws(CommandFailure) -> Value)
         throws(CommandFailure)
         -> Value
     {
@@ -45,47 +45,20 @@ struct Mirror {
         }
     }
 
-    /// Nothing confirms the copies of a source that is gone, so a dry run names them as it fails.
-    func readingSource<Value>(_ attempt: () throws(CommandFailure) -> Value) throws(CommandFailure)
-        -> Value
-    {
-        do {
-            return try patiently(attempt)
-        } catch let failure {
-            do {
-                if options.dryRun { _ = try reportUncompared(after: nil) }
-            } catch {
-                error.tell()
-            }
-            throw failure
-        }
-    }
-
-    /// Returns the number of problems.
-    private func reportUncompared(after comparison: UncomparedCopies.Comparison?)
-        throws(CommandFailure) -> Int
-    {
-        let env = try options.env.value(at: registry)
-        return try UncomparedCopies(in: env, at: registry, after: comparison)
-            .report(kind: server.kind.lowercased())
-    }
-
     /// `name`: that of the source. `sourceZone`: the zone that all records name.
     func run(
         as name: String, inZone sourceZone: String?, _ makeSource: (CopyRules) -> some MirrorSource
     ) throws(CommandFailure) {
         var rules = CopyRules(selection: options.selection, suffix: MirroredCopy.suffix(for: name))
         let env = try patiently { () throws(CommandFailure) in try options.env.value(at: registry) }
-        let source = UncomparedCopies.sourcePrefix + name
+        let source = "mirror/" + name
         let target = ImportedInstances(registry: registry, env: env, source: source)
         if options.prune { return try prune(target, rules) }
-        try readingSource(server.refuseIfNode)
+        try patiently(server.refuseIfNode)
         try patiently { () throws(CommandFailure) in
             try place(&rules, preferring: sourceZone, beside: target)
         }
-        if options.dryRun {
-            return try compare(makeSource(rules), with: target, .init(name: name, rules: rules))
-        }
+        if options.dryRun { return try compare(makeSource(rules), with: target, rules) }
         let figures = ImportMetrics(source: source, envs: [env], gauges: Self.gauges)
         let group = try figures.startLoop(at: options.metrics)
         CommandOutput.note("mirroring \(source) into env \(env), zone \(rules.zone)")
@@ -103,10 +76,6 @@ struct Mirror {
     private func place(
         _ rules: inout CopyRules, preferring sourceZone: String?, beside target: ImportedInstances
     ) throws(CommandFailure) {
-        let nodesApp = API.AppName(env: "any", appid: ClusterNode.app)
-        if try registry.askIfServed(.unchecked, nodesApp.fields) == nil {
-            throw .broken("a mirror needs nodes of release 1.5 or later")
-        }
         let zones = try zones()
         if zones.isEmpty { throw .inconclusive("the node lists no nodes yet") }
         let held = try zonesOfCopies(in: target)
@@ -184,19 +153,18 @@ struct Mirror {
     /// A record that cannot be mirrored, or a `--service` without a match, counts as a difference.
     /// An empty source or an unreadable service makes the comparison inconclusive.
     private func compare(
-        _ source: some MirrorSource, with target: ImportedInstances,
-        _ comparison: UncomparedCopies.Comparison
+        _ source: some MirrorSource, with target: ImportedInstances, _ rules: CopyRules
     ) throws(CommandFailure) {
-        let (held, coverage) = try copies(in: target, comparison.rules)
+        let (held, coverage) = try copies(in: target, rules)
         // A denied copy would be printed as missing.
         try coverage.require("instances of \(target.source)")
-        var (source, comparison) = (source, comparison)
+        var (source, wanted) = (source, Set<ImportKey>())
         var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false)
         reconciler.beginRound(from: held)
-        try readingSource { () throws(CommandFailure) in
+        try patiently { () throws(CommandFailure) in
             try source.list(heldApps: reconciler.registeredApps) { part in
                 reconciler.apply(part, at: Instant(0))
-                for (key, copy) in part.members { comparison.wanted[key] = copy.addresses }
+                for (key, _) in part.members { wanted.insert(key) }
             }
         }
         let problems = source.takeProblems()
@@ -205,19 +173,19 @@ struct Mirror {
             .map { (title: "\(target.env) \($0.app) \($0.zone) \($0.hostname)", change: $1) }
             .sorted { $0.title < $1.title }.map { $0.change.text(for: $0.title) }
         try CommandOutput.show(lines)
-        if held.keys.contains(where: { source.covers($0.app) && comparison.wanted[$0] == nil }) {
+        if held.keys.contains(where: { source.covers($0.app) && !wanted.contains($0) }) {
             CommandOutput.note("this command without --dry-run removes the copies marked with -")
         }
-        let problemCount =
-            problems.count + (try reportUncompared(after: source.isEmpty ? nil : comparison))
+        // A copy stays for good once its mirror is gone, and no node knows whether a mirror runs.
+        CommandOutput.note("copies under another --name or outside --service are not compared")
         if source.isEmpty { throw .inconclusive("nothing could be compared") }
         if source.unreadableCount > 0 {
             let services = many(source.unreadableCount, "service")
             throw .inconclusive("at least \(services) could not be compared")
         }
-        guard lines.isEmpty, problemCount == 0 else {
+        guard lines.isEmpty, problems.isEmpty else {
             throw .negative(
-                "\(many(lines.count, "difference")) and \(many(problemCount, "problem"))")
+                "\(many(lines.count, "difference")) and \(many(problems.count, "problem"))")
         }
         try CommandOutput.write(
             line: "no differences in \(many(reconciler.wantedCount, "instance"))")

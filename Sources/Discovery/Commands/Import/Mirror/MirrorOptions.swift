@@ -73,7 +73,7 @@ struct MirrorOptions: ParsableArguments {
     }
 
     /// Whether the text can become part of hostnames.
-    static func isName(_ text: String) -> Bool {
+    private static func isName(_ text: String) -> Bool {
         (1...63).contains(text.count)
             && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
     }
