@@ -78,7 +78,7 @@ struct AppList {
     }
 
     var page: [String: JSONTree] {
-        var search = TextSearch(query.search)
+        let search = TextSearch(query.search)
         let found = rows.filter { row in
             search.isEmpty || search.matches(row.id)
                 || row.app?.contains { search.matches($0) } == true
@@ -91,7 +91,7 @@ struct AppList {
             "filters": .marks { mark in
                 mark == .overdue ? 0 : found.count { count(mark, in: $0.app) > 0 }
             },
-            "apps": .list(shown.map { tree(of: $0, found: hostnames(in: $0, &search)) }),
+            "apps": .list(shown.map { tree(of: $0, found: hostnames(in: $0, search)) }),
         ]
     }
 
@@ -109,7 +109,7 @@ struct AppList {
             || row.app?.first(1, onMachine: Array(query.search.utf8)).isEmpty == false
     }
 
-    private func hostnames(in row: Row, _ search: inout TextSearch) -> [String] {
+    private func hostnames(in row: Row, _ search: TextSearch) -> [String] {
         guard let app = row.app, !search.matches(row.id) else { return [] }
         let exact = app.first(Self.foundMax, onMachine: Array(query.search.utf8))
         let found = exact.isEmpty ? app.first(Self.foundMax) { search.matches($0) } : exact

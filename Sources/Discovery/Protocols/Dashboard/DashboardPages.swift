@@ -98,7 +98,7 @@ struct DashboardPages {
         let all = zip(app.instances, inspection.heartbeatAges).map {
             InstanceRow($0, age: $1, overdueAfter: query.node.overdueAfter)
         }
-        var search = TextSearch(query.search)
+        let search = TextSearch(query.search)
         let fitting = all.filter { row in
             (query.only.map(row.has) ?? true) && (query.zone.map { $0 == row.zone } ?? true)
                 && search.matches(row.instance)
@@ -144,7 +144,7 @@ struct DashboardPages {
     private func events(of app: AppKey?, countMax: Int = eventsMax) -> JSONTree {
         var filter = EventFilter(
             env: query.env, appid: app.map { Array($0.packed[$0.appid.range]) } ?? [])
-        var search = TextSearch(query.page == .events ? query.search : "")
+        let search = TextSearch(query.page == .events ? query.search : "")
         if query.page == .events {
             filter.kinds = query.kinds
             filter.since = query.age.map { inspection.moment.wall - $0 } ?? .min

@@ -28,9 +28,9 @@ struct TextSearchTests {
             let pairs = [texts[4].isEmpty ? "" : "version=\(texts[4])", "\(texts[5])=\(texts[6])"]
             let whole = (texts[..<4] + pairs).joined(separator: " ").lowercased()
             let isExpected = typed.lowercased().split(separator: " ").allSatisfy { word in
-                word.split(separator: "|").contains { whole.firstRange(of: $0) != nil }
+                word.split(separator: "|").contains { whole.utf8.firstRange(of: $0.utf8) != nil }
             }
-            var search = TextSearch(typed)
+            let search = TextSearch(typed)
             let results = [search.matches(instance), search.matches(whole)]
             #expect(results == [isExpected, isExpected], "\([typed, whole])")
             if isExpected { foundCount += 1 }
