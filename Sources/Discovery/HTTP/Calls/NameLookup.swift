@@ -32,8 +32,7 @@ package enum NameLookup {
     /// getaddrinfo reports the result of its last source. With `hosts: files dns myhostname`, as on
     /// RHEL, a failure of the name server therefore looks like an unknown name.
     private static func confirmAbsence(of host: String) -> Result<[String], CallFailure> {
-        guard NameSources.system.hidesFailuresOfDNS else { return .success([]) }
-        return unsafe discovery_dns_denies(host)
+        unsafe discovery_dns_denies(host)
             ? .success([]) : .failure(.cannotResolve(reason: "the name server fails"))
     }
 
