@@ -1,24 +1,14 @@
 /// Durations as Go writes them: a whole number and a unit.
 package enum DurationText {
+    private static let units: [Substring: Double] = [
+        "ms": 1, "s": 1_000, "m": 60_000, "h": 3_600_000,
+    ]
+
     /// `"250ms"`, `"40s"`, `"2m"`, `"1h"`, `"0"`, and sums like `"1m20s"`. Nil for anything else.
     package static func milliseconds(_ text: String) -> Int? {
-        if text == "0" { return 0 }
-        guard !text.isEmpty else { return nil }
-        var rest = text.utf8[...]
-        var total = 0
-        while !rest.isEmpty {
-            let digits = rest.prefix { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
-            rest = rest[digits.endIndex...]
-            let unit = rest.prefix { $0 < UInt8(ascii: "0") || $0 > UInt8(ascii: "9") }
-            rest = rest[unit.endIndex...]
-            guard let count = Int(Substring(digits)), let scale = scale(of: Substring(unit))
-            else { return nil }
-            let (product, multiplied) = count.multipliedReportingOverflow(by: scale)
-            let (sum, added) = total.addingReportingOverflow(product)
-            guard !multiplied, !added else { return nil }
-            total = sum
-        }
-        return total
+        // Every node must read a declaration alike, so fractions stay refused.
+        if text.utf8.contains(UInt8(ascii: ".")) { return nil }
+        return GoDuration.sum(of: text[...], units: units).flatMap { Int(exactly: $0) }
     }
 
     /// The duration in a text, cut to a century so that it fits into a `TimeSpan`.
@@ -31,15 +21,5 @@ package enum DurationText {
         if milliseconds == 0 { return "0s" }
         if milliseconds % 3_600_000 == 0 { return "\(milliseconds / 3_600_000)h" }
         return milliseconds % 1000 == 0 ? "\(milliseconds / 1000)s" : "\(milliseconds)ms"
-    }
-
-    private static func scale(of unit: Substring) -> Int? {
-        switch unit {
-        case "ms": 1
-        case "s": 1000
-        case "m": 60_000
-        case "h": 3_600_000
-        default: nil
-        }
     }
 }

@@ -20,6 +20,6 @@ package enum KeyField {
             marks |= field[index] == 0x7F ? 1 : 0
         }
         if marks != 0 { return false }
-        return seen < 0x80 || UTF8Repair.firstInvalid(in: field, from: 0) == nil
+        return seen < 0x80 || field.firstInvalidUTF8 == nil
     }
 }

@@ -1,4 +1,5 @@
 internal import CDiscoverySQLite
+internal import DiscoveryCore
 internal import Glibc
 
 /// A connection to an SQLite database, as far as the store needs one. One thread at a time.
@@ -22,8 +23,7 @@ internal import Glibc
 
     private init(_ path: String, parameters: String) throws(StoreError) {
         // Every byte is escaped, so that no part of the path is taken for a parameter.
-        let name = (path.hasPrefix("/") ? path : "./" + path).utf8
-            .map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
+        let name = Percent.encoded((path.hasPrefix("/") ? path : "./" + path).utf8) { _ in true }
         var handle: OpaquePointer?
         let flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX
         let code = unsafe sqlite3_open_v2("file:\(name)?\(parameters)", &handle, flags, nil)

@@ -37,15 +37,8 @@ package struct FormWriter {
             UInt8(ascii: "."), UInt8(ascii: "~"):
             out.append(byte)
         case UInt8(ascii: " "): out.append(UInt8(ascii: "+"))
-        default:
-            out.append(UInt8(ascii: "%"))
-            out.append(hexadecimal(byte >> 4))
-            out.append(hexadecimal(byte & 0xF))
+        default: Percent.write(byte, to: &out)
         }
-    }
-
-    private static func hexadecimal(_ digit: UInt8) -> UInt8 {
-        digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "A") + digit - 10
     }
 }
 

@@ -90,10 +90,10 @@ extension SideBySideTests {
             ("s.json", "\u{FEFF}" + #"{"app_id":"a","env":"dev","zones":[]}"#, "is in effect"),
             ("s.json.txt", "{}", "does not end in .json"),
             ("s.json", #"{"app_id":"a","env":"dev ","zones":[]}"#, #"env is "dev ""#),
-            ("s.json", "{\r\n  \"app_id\": \"ü\",\r\n}", "line 2, column 16: remove the comma"),
-            ("s.json", "{\n// x\n}", "line 2, column 1: JSON has no comments"),
-            ("s.json", "{'a': 1}", "line 1, column 2: strings need plain double quotes"),
-            ("s.json", "{\n", "line 2, column 1: the text ends too early"),
+            ("s.json", "{\r\n  \"app_id\": \"ü\",\r\n}", "line 3, column 1: expected a key"),
+            ("s.json", "{\n// x\n}", "line 2, column 1: expected a key in double quotes, got //"),
+            ("s.json", "{'a': 1}", "line 1, column 2: expected a key in double quotes, got 'a'"),
+            ("s.json", "{\n", "line 2, column 1: expected a key in double quotes, got the end"),
         ])
         func `the log says what becomes of a schedule`(name: String, text: String, line: String)
             throws

@@ -95,7 +95,7 @@ import Testing
         #expect(
             wrong(found.news) == [
                 "one.json: the file is not valid JSON: line 1, column 2: "
-                    + "the text ends too early; expected a key in double quotes (kept)"
+                    + "expected a key in double quotes, got the end of the text (kept)"
             ])
         #expect(desk.look() == ([], []))
         #expect(desk.inEffect == ["one.json"] && desk.files.problemCount == 1)

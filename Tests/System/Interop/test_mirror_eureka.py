@@ -66,7 +66,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status, body = self.server.responses.get(self.path, (404, ""))
         if self.server.login not in (None, self.headers["Authorization"]):
             status, body = RECORDED["basic auth: wrong", "/eureka/apps"]
-        packed = gzip.compress(body.encode())
+        packed = gzip.compress(body.encode(errors="surrogateescape"))
         self.send_response(status)
         self.send_header("Content-Encoding", "gzip")
         self.send_header("Content-Length", str(len(packed)))
@@ -227,6 +227,15 @@ def test_a_record_that_cannot_be_mirrored_is_named_once_and_stops_no_other(progr
     eureka.await_reads(3)
     assert [mirror.mentions(name) for name in ("no-port", "large~", "SHOP reserved")] == [1, 1, 1]
     assert run("eureka", eureka.url, node, "--dry-run").returncode == 1
+
+
+def test_a_response_that_is_no_utf8_is_not_copied(programs, node):
+    eureka = Eureka("empty")
+    eureka.show(shop(metadata={"city": "CITY"}))
+    status, body = eureka.responses["/eureka/apps"]
+    eureka.responses["/eureka/apps"] = (status, body.replace("CITY", "K\udcf6ln"))
+    Mirror(programs, "eureka", eureka.url, node).says("the response is not valid UTF-8: line 1")
+    assert listed(node, "shop") == []
 
 
 def test_the_password_and_the_ca(node, tmp_path):

@@ -31,7 +31,7 @@ struct Suffixes {
         var text = Array(key.packed[key.env.range])
         text.append(0)
         for byte in key.packed[start..<key.appid.range.upperBound] {
-            text.append((0x41...0x5A).contains(byte) ? byte | 0x20 : byte)
+            text.append(byte.lowercased)
         }
         return ByteHash.common.wide(text.span)
     }

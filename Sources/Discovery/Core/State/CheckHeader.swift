@@ -15,7 +15,7 @@ package struct CheckHeader: Equatable, Sendable {
     package static let bodyName = "Discovery-Body"
 
     package static func value(ofBody body: String) -> String {
-        Check.escaping(body.utf8) { $0 < 0x20 || $0 == 0x7F || $0 == UInt8(ascii: "%") }
+        Percent.encoded(body.utf8) { $0 < 0x20 || $0 == 0x7F || $0 == UInt8(ascii: "%") }
     }
 
     /// Nil if the header could break a request apart.

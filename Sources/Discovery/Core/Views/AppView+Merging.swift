@@ -54,8 +54,8 @@ extension AppKey {
     /// capital.
     var folded: [UInt8]? {
         var folded = packed
-        for index in appid.range where (0x41...0x5A).contains(packed[index]) {
-            folded[index] |= 0x20
+        for index in appid.range where packed[index] != packed[index].lowercased {
+            folded[index] = packed[index].lowercased
         }
         return folded == packed ? nil : folded
     }

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
+internal import FoundationEssentials
 
 /// What an HTTP, TCP or gRPC check of Consul's calls, and what it sends. Of several targets, HTTP
 /// counts before TCP, and TCP before GRPC.
@@ -88,7 +89,7 @@ struct ConsulProbe {
         if let credentials = Self.credentials(in: url),
             !headers.contains(where: { $0.name.lowercased() == "authorization" })
         {
-            headers.append(("Authorization", "Basic " + Self.base64(credentials)))
+            headers.append(("Authorization", "Basic " + Data(credentials).base64EncodedString()))
         }
         guard let body = try object.text("Body") else { return }
         check.hasBody = true
@@ -103,19 +104,5 @@ struct ConsulProbe {
         let text = Array(url[(parts.scheme.endIndex + "://".count)..<end])
         let colon = UInt8(ascii: ":")
         return Percent.decoded(text.span) + (text.contains(colon) ? [] : [colon])
-    }
-
-    /// RFC 4648, 4.
-    private static func base64(_ bytes: [UInt8]) -> String {
-        let digits = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/")
-        var text = ""
-        for start in stride(from: 0, to: bytes.count, by: 3) {
-            let group = bytes[start...].prefix(3)
-            let bits = group.reduce(0) { $0 << 8 | Int($1) } << (8 * (3 - group.count))
-            for place in 0..<4 {
-                text.append(place > group.count ? "=" : digits[(bits >> (18 - 6 * place)) & 63])
-            }
-        }
-        return text
     }
 }

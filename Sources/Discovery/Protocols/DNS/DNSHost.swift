@@ -82,8 +82,3 @@ extension FixedWidthInteger {
         stride(from: bitWidth - 8, through: 0, by: -8).map { UInt8(truncatingIfNeeded: self >> $0) }
     }
 }
-
-extension Sequence<UInt8> {
-    /// With ASCII letters in lower case.
-    var lowercased: [UInt8] { map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 } }
-}

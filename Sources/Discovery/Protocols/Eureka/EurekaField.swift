@@ -1,12 +1,12 @@
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A value in the body of a registration, with its place for error messages.
 ///
 /// Clients send numbers and booleans as text too. In XML, an empty element is an empty text.
-/// An optional value of the wrong type counts as missing and is noted: release 1.1 takes it.
+/// An optional value of the wrong type counts as missing and is noted for the log, because a
+/// refusal would keep the whole instance unlisted.
 struct EurekaField {
-    /// What is probably a mistake in one body.
+    /// The values of one body that are not what Eureka expects.
     final class Notes { var sentences: [String] = [] }
 
     let notes: Notes
@@ -42,10 +42,8 @@ struct EurekaField {
     private func required(_ name: String, _ expected: String) throws(Rejection) -> EurekaField {
         let field = self[name]
         guard field.isBlank else { return field }
-        let found = tree.members.first { Self.meant(by: $0.name, among: [name]) != nil }
-        let hint = found.map { "; is \(Message.quote($0.name)) meant to be \(name)?" } ?? ""
         let state = field.tree == .null ? "missing" : "empty"
-        throw Rejection(Message.wrong(field.path, state, mustBe: expected) + hint)
+        throw Rejection(Message.wrong(field.path, state, mustBe: expected))
     }
 
     func wrong(mustBe expected: String) -> Rejection {
@@ -53,23 +51,6 @@ struct EurekaField {
     }
 
     func note(mustBe expected: String) { notes.sentences.append(wrong(mustBe: expected).message) }
-
-    /// Notes the keys that are not known, but nearly one that is and that is missing.
-    /// Eureka ignores unknown keys, and newer clients have more.
-    func noteMisspellings(known: [String], ignored: Set<String> = []) {
-        let missing = known.filter { tree[$0] == .null }
-        notes.sentences += tree.members.prefix(64).map(\.name)
-            .filter { !known.contains($0) && !ignored.contains($0) }
-            .compactMap { name in
-                Self.meant(by: name, among: missing).map {
-                    "\(path).\(Message.quote(name)) is not known; did you mean \($0)?"
-                }
-            }
-    }
-
-    private static func meant(by word: String, among names: [String]) -> String? {
-        names.contains(word) ? nil : Spelling.nearest(to: word, among: names)
-    }
 
     // MARK: Values
 

@@ -71,10 +71,9 @@ private struct EurekaRoutes {
                 try decoder.renew(path, Parameters(queryOf: request))
             },
             write("register", .post, "apps/{app}", .register) { request, path throws(Rejection) in
-                let type = request.text(of: "Content-Type") ?? ""
                 let caller = IPAddress(request.clientAddress)
                 return try request.withBody { body throws(Rejection) in
-                    try decoder.register(path, body: body, contentType: type, caller: caller)
+                    try decoder.register(path, body: body, caller: caller)
                 }
             },
             write("cancel", .delete, instance, .cancel) { _, path throws(Rejection) in

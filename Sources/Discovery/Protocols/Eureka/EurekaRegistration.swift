@@ -18,26 +18,17 @@ struct EurekaRegistration {
     static let valuesMax = 2_000
 
     private static let hostForm = "a host name or an IP address"
-    private static let keys =
-        EurekaRecord.textKeys + [
-            "instanceId", "app", "hostName", "ipAddr", "status", "port", "securePort", "countryId",
-            "dataCenterInfo", "leaseInfo", "metadata", "lastDirtyTimestamp",
-        ]
-    /// Eureka's keys that are nearly one of `keys`, and mean something else.
-    private static let otherKeys: Set = ["lastUpdatedTimestamp"]
 
     /// `app`: the name in the path, in lower case.
-    init(body: Span<UInt8>, contentType: String, app: String) throws(Rejection) {
-        let (text, mistake) = try BodyText.lenientUTF8(body.copied, contentType: contentType)
+    init(body: Span<UInt8>, app: String) throws(Rejection) {
+        // The first bracket decides, because `curl -d` labels every body as a form.
+        let bracket = body.indices.first { "<{".utf8.contains(body[$0]) }
         let tree =
-            BodyText.isXML(text)
-            ? try XMLReader.read(text.span, valuesMax: Self.valuesMax)
-            : try JSONTree.read(
-                text.span, "the body", valuesMax: Self.valuesMax)
+            bracket.map { body[$0] } == UInt8(ascii: "<")
+            ? try XMLReader.read(body, valuesMax: Self.valuesMax)
+            : try JSONTree.read(body, "the body", valuesMax: Self.valuesMax, isStrict: true)
         let form = #"the root of the body, as in {"instance": {...}} or <instance>"#
-        let root = EurekaField(body: tree)
-        if let mistake { root.notes.sentences.append(mistake) }
-        try self.init(root.requiredObject("instance", form), app: app)
+        try self.init(EurekaField(body: tree).requiredObject("instance", form), app: app)
     }
 
     init(_ instance: EurekaField, app: String) throws(Rejection) {
@@ -72,7 +63,6 @@ struct EurekaRegistration {
         try Self.refuseReserved(metadata.keys.filter { $0 != ShapedWeight.markKey })
         for key in EurekaRecord.textKeys { record.texts[key] = instance[key].text() }
         if sent == nil { instance["status"].note(mustBe: EurekaStatus.choice) }
-        instance.noteMisspellings(known: Self.keys, ignored: Self.otherKeys)
         if !InstanceFacts.isHost(record.hostName) {
             instance["hostName"].note(mustBe: Self.hostForm)
         }
@@ -97,14 +87,12 @@ struct EurekaRegistration {
         if let seconds: Int32 = try lease["durationInSecs"].number(), seconds > 0 {
             record.leaseSeconds = seconds
         }
-        lease.noteMisspellings(known: ["renewalIntervalInSecs", "durationInSecs"])
     }
 
     private func port(_ field: EurekaField, isUsuallyOn: Bool) throws(Rejection)
         -> EurekaRecord.Port?
     {
         guard let port: UInt16 = try field.number() else { return nil }
-        field.noteMisspellings(known: ["@enabled"])
         return EurekaRecord.Port(
             number: port, isEnabled: field["@enabled"].flag() ?? isUsuallyOn)
     }

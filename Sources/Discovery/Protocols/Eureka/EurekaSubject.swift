@@ -3,9 +3,9 @@ internal import DiscoveryWire
 /// What `discovery forward` has to read in a request of Eureka's API.
 package enum EurekaSubject {
     /// The ID in a registration; nil if a node would refuse the body. `app` is in lower case.
-    package static func id(in body: Span<UInt8>, contentType: String, app: String) -> String? {
+    package static func id(in body: Span<UInt8>, app: String) -> String? {
         do throws(Rejection) {
-            let id = try EurekaRegistration(body: body, contentType: contentType, app: app).id
+            let id = try EurekaRegistration(body: body, app: app).id
             return String(decoding: id, as: UTF8.self)
         } catch {
             return nil

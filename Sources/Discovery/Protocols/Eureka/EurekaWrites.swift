@@ -15,13 +15,13 @@ struct EurekaWrites {
     }
 
     func register(
-        _ path: Parameters, body: Span<UInt8>, contentType: String = "", caller: IPAddress? = nil
+        _ path: Parameters, body: Span<UInt8>, caller: IPAddress? = nil
     ) throws(Rejection)
         -> Decoded
     {
         let app = try app(path)
         let sent = try EurekaRegistration(
-            body: body, contentType: contentType, app: path.text("app")?.lowercased() ?? "")
+            body: body, app: path.text("app")?.lowercased() ?? "")
         let decoded = Decoded.lookup(.host(app, hostname: sent.id, zone: sent.zone)) {
             found, batch throws(Rejection) in
             let old = found.instance
@@ -97,13 +97,12 @@ struct EurekaWrites {
     }
 
     /// The instance goes back to the status that its client has given it. `value` takes the place
-    /// of that until the next registration, which other protocols may never send. Scripts for
-    /// release 1.1 repeat the override as `value`, and mean none.
+    /// of that until the next registration, which other protocols may never send.
     func removeOverride(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
         let value = try Self.status(in: query)
         return try find(path) { instance, _ in
-            guard let value, let override = EurekaStatus.override(of: instance),
-                value == .up || (instance.isEurekas && ![.unknown, override].contains(value))
+            guard let value, EurekaStatus.override(of: instance) != nil,
+                value == .up || (instance.isEurekas && value != .unknown)
             else {
                 return Self.overriding(instance, with: nil)
             }

@@ -19,8 +19,8 @@ internal import DiscoveryWire
     private var open = [Element(name: "", members: [])]
     private var problem: String?
 
-    /// A document type is refused, so there are no entities to expand or to fetch. `text`: UTF-8,
-    /// whatever it declares.
+    /// A document type is refused, so there are no entities to expand or to fetch. expat reads UTF-8
+    /// and UTF-16. It is told to ignore the declared encoding, which .NET often gives wrongly.
     static func read(_ text: Span<UInt8>, valuesMax: Int) throws(Rejection) -> JSONTree {
         guard let parser = unsafe XML_ParserCreate("UTF-8") else {
             throw Rejection("no memory is left for reading XML", refusal: .overloaded)
@@ -28,13 +28,18 @@ internal import DiscoveryWire
         defer { unsafe XML_ParserFree(parser) }
         let reader = unsafe XMLReader(parser, valuesMax: valuesMax)
         // expat takes nothing before the declaration.
-        let start = text.indices.first { text[$0] > 0x20 } ?? 0
+        let first = text.indices.first { !" \t\r\n".utf8.contains(text[$0]) }
+        let start = first.flatMap { text[$0] == UInt8(ascii: "<") ? $0 : nil } ?? 0
         let status = unsafe text.extracting(start...).withUnsafeBytes { bytes in
             unsafe XML_Parse(
                 parser, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(bytes.count),
                 1)
         }
         guard status == XML_STATUS_OK else {
+            // expat has no error of its own for bytes of another charset.
+            if unsafe XML_GetErrorCode(parser) == XML_ERROR_INVALID_TOKEN {
+                try TextPlace.requireUTF8(text, "the body")
+            }
             let skipped = (0..<start).count { text[$0] == 0x0A }
             let line = Int(unsafe discovery_xml_line(parser)) + skipped
             let column = unsafe discovery_xml_column(parser) + 1

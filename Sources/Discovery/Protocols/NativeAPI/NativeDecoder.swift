@@ -50,13 +50,6 @@ package final class NativeDecoder {
                     let (operation, format) = try reader.read(
                         route: route, query: query, body: body, contentType: header,
                         holdHeader: header, into: &batch)
-                    if route == .register, reader.hasSkippedParameter,
-                        let slip = reader.slip(query, body, header)
-                    {
-                        return .logging(
-                            "a likely mistake in a registration of the native API: \(slip)",
-                            .operation(operation))
-                    }
                     return .operation(operation, Self.encoder(format, for: request))
                 }
             }

@@ -21,6 +21,8 @@ package struct JSONParser {
     package private(set) var duplicate: (name: String, offset: Int)?
     /// The number that errors give the first line of the text.
     var firstLine = 1
+    /// Whether half a surrogate pair is refused.
+    var isStrict = false
 
     /// Valid input needs at most five levels.
     private static let depthMax = 16
@@ -41,7 +43,7 @@ package struct JSONParser {
         case UInt8(ascii: "n"): return .null
         case UInt8(ascii: "t"), UInt8(ascii: "f"): return .boolean
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): return .number
-        // Some editors begin a file with a byte order mark, which RFC 8259, 8.1 lets a reader skip.
+        // `curl -d @FILE` sends the byte order mark of a saved file. RFC 8259, 8.1 allows the skip.
         case 0xEF where index == 0 && text.extracting(first: 3).holds("\u{FEFF}"):
             index = 3
             return try kind(text)
@@ -206,8 +208,9 @@ package struct JSONParser {
     }
 
     /// Reads the character after `\u`, and stops at its last digit. Half a surrogate pair becomes
-    /// U+FFFD, as in Go.
+    /// U+FFFD as in Go, unless the parser is strict.
     private mutating func character(_ text: Span<UInt8>) throws(Rejection) -> Character {
+        let backslash = index - 1
         let unit = try codeUnit(text)
         if let scalar = Unicode.Scalar(unit) { return Character(scalar) }
         let next = index + 1
@@ -222,7 +225,9 @@ package struct JSONParser {
             }
             index = kept
         }
-        return "\u{FFFD}"
+        guard isStrict else { return "\u{FFFD}" }
+        index = backslash
+        throw malformed(text, "both halves of a surrogate pair")
     }
 
     private mutating func codeUnit(_ text: Span<UInt8>) throws(Rejection) -> UInt16 {
@@ -314,8 +319,9 @@ package struct JSONParser {
     }
 
     private func malformed(_ text: Span<UInt8>, _ expected: StaticString) -> Rejection {
-        let mistake = JSONMistake.text(
-            at: index, in: text, expected: "\(expected)", firstLine: firstLine)
-        return Rejection("\(subject) is not valid JSON: \(mistake)")
+        let place = TextPlace.name(of: index, in: text, firstLine: firstLine)
+        let found = TextPlace.found(at: index, in: text)
+        return Rejection(
+            "\(subject) is not valid JSON: \(place): expected \(expected), got \(found)")
     }
 }

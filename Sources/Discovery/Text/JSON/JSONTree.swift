@@ -21,12 +21,15 @@ package indirect enum JSONTree: Equatable, Sendable {
         }
     }
 
-    /// `subject`: how error messages name the text, for example "the answer".
+    /// `subject`: how error messages name the text, for example "the answer". `isStrict`: refuses
+    /// invalid UTF-8 and half a surrogate pair, which otherwise become U+FFFD as in Go.
     package static func read(
-        _ text: Span<UInt8>, _ subject: String, valuesMax: Int = .max, firstLine: Int = 1
+        _ text: Span<UInt8>, _ subject: String, valuesMax: Int = .max, firstLine: Int = 1,
+        isStrict: Bool = false
     ) throws(Rejection) -> JSONTree {
+        if isStrict { try TextPlace.requireUTF8(text, subject) }
         var parser = JSONParser(subject)
-        (parser.valuesLeft, parser.firstLine) = (valuesMax, firstLine)
+        (parser.valuesLeft, parser.firstLine, parser.isStrict) = (valuesMax, firstLine, isStrict)
         let tree = try parser.tree(text)
         try parser.end(text)
         return tree

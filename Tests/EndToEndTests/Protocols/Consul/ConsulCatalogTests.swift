@@ -194,13 +194,6 @@ extension SideBySideTests {
             #expect(eventually { node.child.errors.text.replacing("\\", with: "").contains(cause) })
         }
 
-        @Test func `a misspelt parameter of a native registration is logged too`() throws {
-            let node = try NodeProcess(Self.settings)
-            #expect(
-                try node.post("/discovery/register", Form.register("a") + "&colour=red").code == 0)
-            #expect(eventually { node.child.errors.text.contains("did you mean color?") })
-        }
-
         @Test func `a weight in Meta that is none leaves Weights in force`() throws {
             let node = try NodeProcess(Self.settings)
             try node.agent(

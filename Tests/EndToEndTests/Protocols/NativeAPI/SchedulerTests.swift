@@ -47,7 +47,7 @@ extension SideBySideTests {
             #expect(try node.get(Self.fetch).text.contains(shown(5)))
             let complaint =
                 "scheduler: \(folder.path(of: "demo.json")): the file is not valid JSON: line 1, "
-                + "column 2: the text ends too early; expected a key in double quotes; "
+                + "column 2: expected a key in double quotes, got the end of the text; "
                 + "what was read before stays in effect"
             #expect(eventually { node.child.errors.text.contains(complaint) })
 

@@ -104,7 +104,7 @@ extension SmokeTests {
             try node.eureka("h:1")
             #expect(try state() == "UP UNKNOWN 1")
             for (value, expected) in [
-                ("OUT_OF_SERVICE", "UP UNKNOWN 1"), ("DOWN", "DOWN UNKNOWN 0"),
+                ("OUT_OF_SERVICE", "OUT_OF_SERVICE UNKNOWN 0"), ("DOWN", "DOWN UNKNOWN 0"),
                 ("UP", "UP UNKNOWN 1"),
             ] {
                 try node.send("PUT", "\(Self.instance)/status?value=OUT_OF_SERVICE")
@@ -231,12 +231,23 @@ extension SmokeTests {
             #expect(try delta["versions__delta"].string != before)
         }
 
-        @Test func `a key that looks misspelt is logged`() throws {
+        @Test func `a body in Latin-1 is refused, and not stored with replaced letters`() throws {
+            let text = """
+                {"instance":{"app":"A","hostName":"h","ipAddr":"::1",
+                "dataCenterInfo":{"name":"MyOwn"},"metadata":{"city":"Köln"}}}
+                """
+            let body = text.unicodeScalars.map { UInt8($0.value) }
+            let headers = [
+                "Content-Type: application/json; charset=ISO-8859-1",
+                "Content-Length: \(body.count)",
+            ]
+            let client = try node.connect(source: 1)
+            let head = HTTPRequest.head("POST", "/eureka/apps/A", headers) + "\r\n"
+            try client.send(Array(head.utf8) + body)
+            let reply = try client.reply()
             #expect(
-                try node.eureka("a", #","sid":"na","vipAdress":"x","metadata":[],"countryId":1.0"#)
-                    .status == 204)
-            let line = "DEMO.APP: instance.vipAdress is not known; did you mean vipAddress? (from"
-            #expect(eventually { node.child.errors.text.contains(line) })
+                reply.status == 400 && reply.text.contains("not valid UTF-8: line 2, column 56"))
+            #expect(try node.eurekaJSON("apps")["applications"]["application"].list.isEmpty)
         }
 
         @Test(arguments: [
@@ -281,8 +292,8 @@ extension SmokeTests {
         @Test func `a wrong instance is refused with its cause, and changes nothing`() throws {
             let bodies = [
                 ("", "the body"), ("{}", "instance is missing"),
-                ("{\n\"instance\": {\"app\": 1,}}", "line 2, column 22: remove the comma"),
-                (#"{"instance":{"app":"A","hostname":"h"}}"#, "is hostname meant to be hostName?"),
+                ("{\n\"instance\": {\"app\": 1,}}", "line 2, column 23: expected a key"),
+                (#"{"instance":{"app":"A","hostname":"h"}}"#, "instance.hostName is missing"),
                 ("\n<instance>\n<app>A</ap>", "line 3, column 9: expected </app>"),
                 (#"{"instance":{"app":"B"}}"#, #"instance.app is "B"; it must be the app in"#),
                 ("<instance><app>A</app></instance>", "instance.hostName is missing"),

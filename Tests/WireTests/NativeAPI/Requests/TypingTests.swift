@@ -7,14 +7,14 @@ import Testing
     private static let key = "env=e&zone=z&appid=a&hostname=h"
 
     @Test(arguments: [
-        ("{", "1, column 2: the text ends too early; expected a key in double quotes"),
+        ("{", "1, column 2: expected a key in double quotes, got the end of the text"),
         (#"{"a":"b"}}"#, "1, column 10: expected the end of the text, got }"),
         (#"{"a":"b"]"#, "1, column 9: expected a comma or }, got ]"),
         ("{\"a\":1\r\n \"b\":\"secret\"}", #"2, column 2: expected a comma or }, got "b""#),
         (#"{"é" "b"}"#, #"1, column 6: expected a colon, got "b""#),
         ("{a:1}", "1, column 2: expected a key in double quotes, got a"),
-        ("{“a”:1}", "1, column 2: strings need plain double quotes, got “"),
-        ("{\"a\":1,\n}", "1, column 7: remove the comma behind the last item"),
+        ("{“a”:1}", "1, column 2: expected a key in double quotes, got “a”"),
+        ("{\"a\":1,\n}", "2, column 1: expected a key in double quotes, got }"),
         ("{\"a\":\"\\t\n}", "1, column 9: expected a closing double quote, got a line end"),
         (
             "{\"a\":\"\u{1}",
@@ -23,7 +23,7 @@ import Testing
         ("{\u{A0}}", "1, column 2: expected a key in double quotes, got the character U+00A0"),
         (#"{"a":"C:\x"}"#, #"1, column 10: expected an escape like \n, or \\ for a backslash"#),
         (#"{"a":True}"#, "1, column 6: expected a string in double quotes, a number, true, false"),
-        ("{\0}\0", "1, column 2: the text has zero bytes, as in UTF-16"),
+        ("{\0}\0", "1, column 2: expected a key in double quotes, got the character U+0000"),
     ])
     func `a mistake in JSON has its place, and what was expected`(text: String, place: String) {
         let body = refusal(Request(.register, body: text, type: "application/json"))

@@ -1,4 +1,5 @@
 internal import DiscoveryCommandLine
+internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire

@@ -85,6 +85,7 @@ struct SourceServer: Sendable {
     func tree(of response: Response) throws(CommandFailure) -> JSONTree {
         guard response.status == 200 else { throw failure(of: response) }
         do throws(Rejection) {
+            try TextPlace.requireUTF8(response.body.span, "the response")
             return try JSONTree.read(response.body.span, "the response", valuesMax: Self.bytesMax)
         } catch {
             throw failure("\(error.message); check the URL")
@@ -118,7 +119,7 @@ struct SourceServer: Sendable {
                 + "are until --prune removes them")
     }
 
-    /// Also finds a node that does not serve the source's protocol, or that is of release 1.5.
+    /// Also finds a node that does not serve the source's protocol.
     func refuseIfNode() throws(CommandFailure) {
         let response = try send(Route.nodes.path)
         if response.status == 200, response.body.starts(with: #"{"code":"#.utf8) {

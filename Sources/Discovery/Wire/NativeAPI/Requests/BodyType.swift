@@ -1,3 +1,5 @@
+import DiscoveryCore
+
 /// How the body of a POST is read, by its content type.
 enum BodyType: Equatable {
     /// Any other content type, or none: clients send forms under all sorts of types.

@@ -69,8 +69,8 @@ struct ShortName: Equatable {
 
     init() {}
 
-    init(_ text: String) {
-        for byte in text.utf8 { append(byte) }
+    init(_ bytes: some Sequence<UInt8>) {
+        for byte in bytes { append(byte) }
     }
 
     /// `bytes`: 16 of them, as they lie in memory.
@@ -86,6 +86,15 @@ struct ShortName: Equatable {
         high = high &<< 8 | low &>> 56
         low = low &<< 8 | UInt64(byte)
         count &+= 1
+    }
+
+    /// For error messages.
+    var quoted: String {
+        let all = UInt128(high) << 64 | UInt128(low)
+        let bytes = (0..<min(count, 16)).reversed().map {
+            UInt8(truncatingIfNeeded: all >> (8 * $0))
+        }
+        return (count > 16 ? "..." : "") + Message.quote(bytes.span)
     }
 
     var hash: Int {
@@ -105,7 +114,7 @@ struct FieldTable {
 
     init() {
         for field in FieldName.allCases {
-            let name = ShortName(field.text)
+            let name = ShortName(field.text.utf8)
             var index = name.hash
             while places[index].field != nil { index = (index + 1) & 63 }
             places[index] = Place(name: name, field: field)
@@ -121,16 +130,4 @@ struct FieldTable {
         }
         return nil
     }
-
-    /// bilibili nodes ignore upper and lower case in the names of JSON members.
-    func find(anyCase text: String) -> FieldName? {
-        var name = ShortName()
-        for byte in text.utf8 { name.append(byte.lowercased) }
-        return find(name)
-    }
-}
-
-extension UInt8 {
-    /// Changes only ASCII letters.
-    var lowercased: UInt8 { self >= 0x41 && self <= 0x5A ? self | 0x20 : self }
 }

@@ -21,6 +21,8 @@ struct Fields: ~Copyable {
     var pairs: [Pair] = []
     /// How many parameters query and body have together, unknown ones included.
     var pairCount = 0
+    /// The first parameter that no route knows.
+    var unknownName: ShortName?
     /// The first value of each name that is not empty, by `FieldName.index`.
     private var firsts = [ByteRange](repeating: .empty, count: FieldName.count)
     /// Whether all pairs are, so that no value has to be searched for control characters.
@@ -34,7 +36,7 @@ struct Fields: ~Copyable {
         if bytes.capacity > Fields.bytesKept { bytes = [] }
         bytes.removeAll(keepingCapacity: true)
         pairs.removeAll(keepingCapacity: true)
-        (pairCount, isPrintable) = (0, true)
+        (pairCount, unknownName, isPrintable) = (0, nil, true)
         for index in firsts.indices { firsts[index] = .empty }
     }
 
@@ -64,7 +66,7 @@ struct Fields: ~Copyable {
 
     private mutating func repair(_ index: Int) {
         let range = pairs[index].value.range
-        guard let repaired = UTF8Repair.repaired(bytes.span.extracting(range)) else { return }
+        guard let repaired = bytes.span.extracting(range).repairedUTF8 else { return }
         pairs[index].value = ByteRange(start: bytes.count, count: repaired.count)
         bytes.append(contentsOf: repaired)
     }

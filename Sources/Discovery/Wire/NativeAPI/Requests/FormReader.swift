@@ -14,7 +14,9 @@ struct FormReader {
     ) throws(Rejection) {
         if text.isEmpty { return }
         let start = fields.pairs.count
-        parse(text, &fields.bytes, &fields.pairs, &fields.pairCount, limits.pairsMax)
+        parse(
+            text, &fields.bytes, &fields.pairs, &fields.pairCount, &fields.unknownName,
+            limits.pairsMax)
         guard fields.pairCount <= limits.pairsMax else {
             throw Rejection("at most \(limits.pairsMax) parameters are allowed in a request")
         }
@@ -24,7 +26,7 @@ struct FormReader {
     /// Stops at the first pair beyond `pairsMax`.
     private func parse(
         _ text: Span<UInt8>, _ bytes: inout [UInt8], _ pairs: inout [Fields.Pair],
-        _ pairCount: inout Int, _ pairsMax: Int
+        _ pairCount: inout Int, _ unknownName: inout ShortName?, _ pairsMax: Int
     ) {
         let base = bytes.count
         // Decoding never makes the text longer.
@@ -37,8 +39,9 @@ struct FormReader {
                 }
                 pairCount &+= 1
                 if pairCount > pairsMax { return }
-                let field = table.find(FormReader.name(in: text, at: &index))
-                guard let field else {
+                let name = FormReader.name(in: text, at: &index)
+                guard let field = table.find(name) else {
+                    if unknownName == nil { unknownName = name }
                     FormReader.skipValue(in: text, at: &index)
                     continue
                 }
@@ -140,8 +143,7 @@ struct FormReader {
     }
 }
 
-/// An escape: `%` and two hexadecimal digits.
-package enum Percent {
+extension Percent {
     /// Decodes a path. A `%` without two digits stays as it is, and so does a `+`.
     package static func decoded(_ path: Span<UInt8>) -> [UInt8] {
         var bytes: [UInt8] = []

@@ -10,7 +10,7 @@ enum JSONReader {
             throw Rejection(
                 "a JSON body may have at most \(limits.jsonBytesMax) bytes, got \(body.count)")
         }
-        if let repaired = UTF8Repair.repaired(body) {
+        if let repaired = body.repairedUTF8 {
             try readMembers(repaired.span, into: &fields, limits)
         } else {
             try readMembers(body, into: &fields, limits)
@@ -27,7 +27,10 @@ enum JSONReader {
         let table = FieldTable()
         let start = fields.pairs.count
         try parser.object(body) { parser, name throws(Rejection) in
-            let field = table.find(anyCase: String(decoding: name, as: UTF8.self))
+            // bilibili nodes ignore upper and lower case in the names of members.
+            let name = ShortName(name.lazy.map(\.lowercased))
+            let field = table.find(name)
+            if field == nil, fields.unknownName == nil { fields.unknownName = name }
             guard try parser.kind(body) == .list else {
                 return try append(field, &parser, body, to: &fields, limits)
             }

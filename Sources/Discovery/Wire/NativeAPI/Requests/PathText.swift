@@ -1,3 +1,5 @@
+import DiscoveryCore
+
 /// Reads the path of a request, which has no query.
 package enum PathText {
     /// The path decoded, and without `//`, `/./` and `/../`, as bilibili nodes read it. A slash at

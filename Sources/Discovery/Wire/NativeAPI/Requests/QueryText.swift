@@ -1,3 +1,5 @@
+import DiscoveryCore
+
 /// Reads the parameters of a query whose names are not known beforehand.
 package enum QueryText {
     /// Decoded, and in the order of the query.

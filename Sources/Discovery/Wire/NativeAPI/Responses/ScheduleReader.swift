@@ -30,7 +30,7 @@ package enum ScheduleReader {
         if let (name, offset) = parser.duplicate {
             throw Rejection(
                 "the key \(Message.quote(name)) appears twice in the object at "
-                    + JSONMistake.place(of: offset, in: text))
+                    + TextPlace.name(of: offset, in: text))
         }
         var (content, apps) = (Content(isList: tree.itemsIfAny != nil), Set<AppKey>())
         for (index, item) in (tree.itemsIfAny ?? [tree]).enumerated() {

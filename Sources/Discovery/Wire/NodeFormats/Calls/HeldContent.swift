@@ -65,8 +65,7 @@ package enum HeldContent {
             position += count
             for index in range where !packed[index].isPlainInJSON {
                 isPlain = false
-                let field = packed.extracting(range)
-                return UTF8Repair.firstInvalid(in: field, from: 0) == nil ? range : nil
+                return packed.extracting(range).firstInvalidUTF8 == nil ? range : nil
             }
             return range
         }

@@ -112,10 +112,10 @@ struct ServiceWrite {
             encoded.count == (request.method == .post ? 2 : 3)
         else { return nil }
         let names = encoded.map { String(decoding: Percent.decoded($0.utf8.span), as: UTF8.self) }
-        let (app, type) = (names[1].lowercased(), request.header("content-type") ?? "")
+        let app = names[1].lowercased()
         let id =
             request.method == .post
-            ? EurekaSubject.id(in: request.body.span, contentType: type, app: app) : names[2]
+            ? EurekaSubject.id(in: request.body.span, app: app) : names[2]
         return id.map { "\(app), \($0)" }
     }
 

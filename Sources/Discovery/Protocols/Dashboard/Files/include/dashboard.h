@@ -12,4 +12,7 @@ typedef struct {
 // Returns the file with this number, counted from 0, or null.
 const dashboard_file *dashboard_file_at(int number);
 
+// glibc declares strverscmp only with _GNU_SOURCE.
+int strverscmp(const char *one, const char *other);
+
 #endif
