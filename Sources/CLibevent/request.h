@@ -1,14 +1,21 @@
 // Three steps in the life of an evhttp request for which libevent has no function. They use the
-// fields of event2/http_struct.h, whose layout is part of libevent 2.1's binary interface.
+// fields of event2/http_struct.h, and rely on what libevent's http.c does with each field.
 #ifndef CLIBEVENT_REQUEST_H
 #define CLIBEVENT_REQUEST_H
 
 #include <stdlib.h>
 
 #include <event2/buffer.h>
+#include <event2/event.h>
 #include <event2/http.h>
 #include <event2/http_struct.h>
 #include <event2/keyvalq_struct.h>
+
+// Before you admit another release, compare its http_struct.h and http.c with those of a checked
+// release, and run HTTPTests with it. The number's bytes are major, minor, patch and pre-release.
+#if LIBEVENT_VERSION_NUMBER != 0x02010c00 && LIBEVENT_VERSION_NUMBER != 0x02010d00
+#error "Discovery needs libevent 2.1.12 or 2.1.13: evhttp_request is unchecked in other releases."
+#endif
 
 // Frees all that evhttp has parsed, and keeps the request pending. A held poll then takes the same
 // memory however long its URL and headers were. libevent must allocate with malloc.
