@@ -18,7 +18,8 @@ private func get(_ path: String) -> String { "GET \(path) HTTP/1.1\r\nHost: h\r\
         #expect(socket.receiveReply()?.body == engine.rawValue)
     }
 
-    @Test func `a message that evhttp refuses leaves the connection to the direct engine`() throws {
+    @Test func `a connection that evhttp gives up goes to the direct engine, counted once`() throws
+    {
         let server = try TestServer()
         let (socket, events) = (server.connect(), server.events)
         #expect(socket.sendAndReceive(get("/engine"))?.body == "evhttp")
@@ -34,6 +35,12 @@ private func get(_ path: String) -> String { "GET \(path) HTTP/1.1\r\nHost: h\r\
         #expect(reply?.status == 200)
         #expect(reply?.body == "direct")
         #expect(server.connect().sendAndReceive(get("/engine"))?.body == "evhttp")
+
+        // Neither the close of this connection nor the close of the healthy one counts.
+        socket.close()
+        let counts = server.statistics { $0.connectionsAccepted == 2 && $0.connectionsOpen == 0 }
+        #expect(counts.connectionsOpen == 0)
+        #expect(counts.connectionsLeftByEvhttp == 1)
     }
 
     @Test func `the delegate can read a request after its reply has closed the connection`() throws

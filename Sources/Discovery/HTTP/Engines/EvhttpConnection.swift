@@ -56,13 +56,22 @@ internal import Glibc
         guard let connection = unsafe connection else { return }
         // The delegate may still be reading the request, so `deinit` frees it.
         if let request = unsafe request { unsafe evhttp_request_own(request) }
+        canParse = false
         unsafe evhttp_connection_free(connection)
     }
 
     /// Also called if evhttp closes by itself, for lack of memory. Then there is no `request`.
     fileprivate func closed() {
         unsafe connection = nil
-        (isPending, canParse) = (false, false)
+        isPending = false
+        giveUp()
+    }
+
+    /// Leaves all further requests to the direct engine. A connection is counted once, and not
+    /// after `close`.
+    private func giveUp() {
+        if canParse { server.onGiveUp() }
+        canParse = false
     }
 
     deinit {
@@ -97,7 +106,7 @@ internal import Glibc
     }
 
     private func fail() {
-        canParse = false
+        giveUp()
         if unsafe connection == nil { return }
         unsafe evbuffer_drain(bufferevent_get_input(buffers), .max)
         unsafe evbuffer_drain(bufferevent_get_output(buffers), .max)

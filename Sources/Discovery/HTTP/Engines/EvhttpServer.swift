@@ -27,6 +27,8 @@ internal import Synchronization
     private var accepting: (listener: OpaquePointer?, buffers: EvhttpConnection.Buffers?)
     /// The request that evhttp has parsed, until its `EvhttpConnection` takes it.
     var parsed: EvhttpConnection.PendingRequest?
+    /// Called once for each connection that evhttp has accepted and can no longer serve.
+    var onGiveUp: () -> Void = {}
 
     /// `bytesMax`: evhttp's share of the memory. nil if descriptors or memory have run out.
     init?(on base: EventBase, in group: GroupState, bytesMax: Int) {

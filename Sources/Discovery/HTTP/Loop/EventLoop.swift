@@ -96,6 +96,7 @@ internal import Glibc
             evhttp = EvhttpServer(on: base, in: group, bytesMax: configuration.evhttpBytesMax)
             if evhttp == nil { throw failure }
         }
+        evhttp?.onGiveUp = { [unowned self] in statistics.connectionsLeftByEvhttp &+= 1 }
     }
 
     deinit { unsafe inbox.deallocate() }

@@ -8,6 +8,8 @@ package struct LoopStatistics: Sendable {
     package var connectionsGivenUp = 0
     /// Connections that were closed because of the memory that they kept.
     package var connectionsOutOfMemory = 0
+    /// Connections that evhttp has given up. The direct engine serves their further requests.
+    package var connectionsLeftByEvhttp = 0
     /// Connections that were closed because their client read a reply too slowly.
     package var slowReadersClosed = 0
     /// Times that accepting was paused for lack of file descriptors or memory.

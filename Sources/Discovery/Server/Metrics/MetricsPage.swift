@@ -209,6 +209,10 @@ struct MetricsPage: Sendable {
                 "discovery_slow_readers_closed_total",
                 help: "Connections closed because their client read a response too slowly.",
                 labels: label, UInt64(loop.slowReadersClosed))
+            text.counter(
+                "discovery_evhttp_fallbacks_total",
+                help: "Connections that evhttp gave up and left to the direct engine.",
+                labels: label, UInt64(loop.connectionsLeftByEvhttp))
             for (reason, count) in [
                 ("connections", loop.connectionsGivenUp), ("memory", loop.connectionsOutOfMemory),
             ] {
