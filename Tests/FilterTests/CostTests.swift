@@ -1,3 +1,4 @@
+import CLibevent  // The Glibc module lacks mallinfo2.
 import DiscoveryFilter
 import Testing
 
@@ -42,6 +43,21 @@ import Testing
         #expect(Sample.refusal(#"ID matches `^[a-z\d-]{1,63}(\.[a-z\d-]{1,63})*$`"#) == nil)
     }
 
+    // In a process of its own, because it measures all that the process has allocated.
+    @Test func `a filter's size includes its compiled patterns`() async {
+        await #expect(processExitsWith: .success) {
+            let word = String(repeating: "a", count: 500)
+            for pattern in [".{512}", word, String(repeating: "(\(word)){0}", count: 8)] {
+                let before = Int(mallinfo2().uordblks)
+                let filters = try (0..<20).map { _ in
+                    try Filter("ID matches `\(pattern)`", for: Sample.type)
+                }
+                let allocated = Int(mallinfo2().uordblks) - before
+                #expect(allocated <= filters.map(\.byteCount).reduce(0, +))
+            }
+        }
+    }
+
     @Test func `a chain of not takes no depth`() throws {
         #expect(try Sample.matches(times(1_001, "not ") + "ID == a"))
     }
@@ -62,6 +78,12 @@ import Testing
 
     @Test func `an anchored pattern stops at the first difference`() throws {
         #expect(try steps("ID matches `^ab`", ["ID": .text(times(10_000, "a"))]) < 10)
+    }
+
+    @Test func `a large pattern costs only the steps that it takes`() throws {
+        let filter = #"ID matches `^[a-z\d-]{1,63}(\.[a-z\d-]{1,63})*$`"#
+        let host = "orders-7f9c6d5b8-x2k4q.prod.svc!"
+        #expect(try steps(filter, ["ID": .text(host)]) < 10 * host.count)
     }
 
     @Test func `a substring is found in linear time`() throws {

@@ -15,8 +15,8 @@ package struct Filter: Hashable, Sendable {
     package let text: String
     private let expression: Expression
 
-    /// Roughly its memory: the compiled form is several times the text.
-    package var byteCount: Int { 16 * text.utf8.count }
+    /// Roughly its memory: several times the text, and the compiled regular expressions.
+    package let byteCount: Int
 
     /// The empty text matches everything, as in Consul.
     package init(_ text: String, for type: FilterType) throws(FilterError) {
@@ -27,6 +27,7 @@ package struct Filter: Hashable, Sendable {
         self.text = text
         var parser = FilterParser(text, for: type)
         expression = text.isEmpty ? .and([]) : try parser.filter()
+        byteCount = 16 * text.utf8.count + parser.checker.patternBytes
     }
 
     package func matches(_ value: FilterValue) -> Bool {

@@ -6,7 +6,7 @@
 ///     loop  = ( "any" | "all" ) selector "as" variable [ "," variable ] "{" or "}"
 struct FilterParser {
     private var scanner: FilterScanner
-    private var checker: TypeChecker
+    private(set) var checker: TypeChecker
     private var depth = 0
     private var terms = 0
 

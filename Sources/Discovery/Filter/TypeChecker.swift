@@ -20,6 +20,8 @@ struct TypeChecker {
     private var loops: [Loop] = []
     private var slots = 0
     private var instructionsLeft = Filter.instructionsMax
+    /// The memory of the regular expressions that were compiled so far.
+    private(set) var patternBytes = 0
 
     init(_ root: FilterType) { self.root = root }
 
@@ -78,6 +80,7 @@ struct TypeChecker {
         do {
             let pattern = try Pattern(text, instructionsMax: instructionsLeft)
             instructionsLeft -= pattern.size
+            patternBytes += pattern.byteCount
             return pattern
         } catch {
             throw FilterError(

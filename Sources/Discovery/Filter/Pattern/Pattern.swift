@@ -2,6 +2,10 @@
 ///
 /// All threads advance together, and each instruction runs at most once at each position of the
 /// text. Only whether there is a match is asked, so groups capture nothing and greed has no effect.
+///
+/// A filter's budget needs the steps that a match really takes. The library RE2 neither counts
+/// steps nor stops at a limit. Charging the worst case instead would refuse ordinary patterns,
+/// such as a pattern for host names on a list of 40 instances.
 struct Pattern: Sendable {
     /// Targets are relative, so that a part of a program can be copied. Running off the end is the
     /// match.
@@ -44,6 +48,9 @@ struct Pattern: Sendable {
     }
 
     var size: Int { program.count }
+
+    /// Roughly its memory. A class has an array of its own, and an array may be half empty.
+    var byteCount: Int { 2 * MemoryLayout<Instruction>.stride * size + 160 * classes.count }
 
     func occurs(in text: String, steps: inout Int, stepsMax: Int = .max) -> Bool {
         let isAnchored = program.first == .assert(.textStart)
