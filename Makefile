@@ -32,11 +32,11 @@ test-only: deps
 	@$(QUIETLY) Building "$(BUILD_ONLY)" $(ONLY) "$(TEST_ONLY) --filter \"\$$FILTER\""
 
 # Run the linters and the type checker.
-lint: lint-tools
-	flake8 --max-line-length 100 Tests/System Tests/Scripts bench/Zones docs/generator
-	mypy --strict --cache-dir=/dev/null Tests/System/Chaos Tests/Scripts bench/Zones
+lint: deps lint-tools
+	flake8 --max-line-length 100 Tests/System bench/Zones docs/generator
+	mypy --strict --cache-dir=/dev/null Tests/System/Chaos bench/Zones
 	mypy --strict --cache-dir=/dev/null docs/generator
-	python3 Tests/Scripts/integrations.py
+	SWIFT='$(SWIFT)' Tests/Integrations/check.sh
 	shellcheck $(call scripts,sh)
 	@NODE_PATH=/usr/share/nodejs eslint --no-eslintrc -c Tests/Scripts/eslint.json -f unix \
 	    $(call scripts,js)

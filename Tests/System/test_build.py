@@ -259,6 +259,44 @@ class WithoutApt(unittest.TestCase):
         self.assertTrue(checked.stderr.endswith("calls: libsqlite3-dev\n"), checked.stderr)
 
 
+class Libevent(unittest.TestCase):
+    def compile_with(self, number: str) -> subprocess.CompletedProcess[str]:
+        """Compiles the shim against the machine's headers, which claim another release."""
+        with tempfile.TemporaryDirectory() as folder:
+            header = Path(folder, "event2/event-config.h")
+            header.parent.mkdir()
+            header.write_text("#include_next <event2/event-config.h>\n"
+                              "#undef EVENT__NUMERIC_VERSION\n"
+                              f"#define EVENT__NUMERIC_VERSION {number}\n")
+            return run("gcc", "-fsyntax-only", "-I", folder, "Sources/CLibevent/shim.h")
+
+    def test_the_checked_releases_compile(self) -> None:
+        for number in ["0x02010c00", "0x02010d00"]:
+            compiled = self.compile_with(number)
+            self.assertEqual(compiled.returncode, 0, compiled.stderr)
+
+    def test_an_unchecked_release_stops_the_build(self) -> None:
+        for number in ["0x02010b00", "0x02010e00", "0x02020100"]:
+            compiled = self.compile_with(number)
+            self.assertNotEqual(compiled.returncode, 0)
+            self.assertIn("needs libevent 2.1.12 or 2.1.13", compiled.stderr)
+
+
+class Integrations(unittest.TestCase):
+    def test_a_change_that_breaks_only_the_code_under_the_trait_is_found(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            for part in ["Sources", "Tests/Integrations"]:
+                shutil.copytree(ROOT / part, Path(folder, part))
+            # All code that is compiled without the trait follows the new name.
+            for path in Path(folder, "Sources").rglob("*.swift"):
+                if path.name != "AsyncHTTPTransport.swift":
+                    path.write_text(path.read_text().replace("holdMilliseconds", "holdTime"))
+            checked = run(f"{folder}/Tests/Integrations/check.sh")
+        self.assertNotEqual(checked.returncode, 0)
+        self.assertRegex(
+            checked.stderr, r"AsyncHTTPTransport\.swift.*no member 'holdMilliseconds'")
+
+
 class Runner(unittest.TestCase):
     def test_a_hanging_test_is_named_and_its_processes_end(self):
         events = "\n".join([
