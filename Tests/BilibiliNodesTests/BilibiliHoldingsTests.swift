@@ -43,11 +43,11 @@ struct BilibiliHoldingsTests {
         var effects: [Effect] = []
         node.step(batch, at: now, effects: &effects)
         let sums = effects.compactMap { effect -> [UInt64]? in
-            guard case .answer(RequestID(2), .exchanged(.digests(let sums, _), _)) = effect else {
+            guard case .answer(RequestID(2), .exchanged(.digests(let sums, _))) = effect else {
                 return nil
             }
-            // A bilibili node has no drains, which are the last part.
-            return sums.dropLast()
+            // A bilibili node has only the buckets of instances, which come first.
+            return Array(sums.prefix(settings.cluster.buckets))
         }
         #expect(sums == [holdings(records.reversed()).digests])
     }

@@ -42,13 +42,9 @@ final class TestLine {
     }
 
     /// The node answers one of its requests, the oldest one unless told otherwise.
-    func answer(
-        _ outcome: PeerAnswer.Outcome, by node: UInt64? = nil, to index: Int = 0,
-        speaking version: ExchangeVersion = .v1
-    ) {
+    func answer(_ outcome: PeerAnswer.Outcome, by node: UInt64? = nil, to index: Int = 0) {
         let request = requests.remove(at: index)
-        let answer = PeerAnswer(
-            node: node.map { NodeID($0) }, wall: 99, version: version, outcome: outcome)
+        let answer = PeerAnswer(node: node.map { NodeID($0) }, wall: 99, outcome: outcome)
         carryOut(translator.answered(request.id, answer, at: now))
     }
 

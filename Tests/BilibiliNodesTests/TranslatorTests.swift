@@ -170,4 +170,16 @@ struct TranslatorTests {
             }
         }
     }
+
+    /// The message may expand beyond the peer's limit, or a proxy may take no compressed body.
+    @Test func `a refused compressed message is repeated plainly, and only once`() {
+        let line = TestLine()
+        let call = line.call(question, isCompressed: true)
+        line.answer(.answered(code: 0, nil), by: 2)
+        #expect(line.requests.map(\.isCompressed) == [true])
+        line.answer(.refused("expands too much"))
+        #expect(line.requests.map(\.isCompressed) == [false])
+        line.answer(.refused("no"))
+        #expect(line.take(call)?.outcome == .refused("no") && line.requests.isEmpty)
+    }
 }

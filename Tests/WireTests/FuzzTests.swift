@@ -135,7 +135,7 @@ import Testing
         case .examine(.edit(let registration)): check(.register(registration), batch)
         case .examine(.registered(let app)), .examine(.unchecked(let app)): checkKey(app.packed, 2)
         case .nodes, .drains, .status: break
-        case .exchange(let exchange, _): check(exchange)
+        case .exchange(let exchange): check(exchange)
         case .inspect: Issue.record("no request means that")
         }
     }

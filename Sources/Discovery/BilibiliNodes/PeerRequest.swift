@@ -7,7 +7,7 @@ package struct PeerRequest: Equatable, Sendable {
         /// of node it is.
         case nodes
         /// POST `exchange`: only to nodes of this project.
-        case exchange(Exchange, ExchangeVersion = .v1)
+        case exchange(Exchange)
         /// GET fetch/all: only to bilibili nodes.
         case fetchAll
         /// POST `register`, `renew` or `cancel`, as bilibili nodes send each other.
@@ -85,15 +85,9 @@ package struct PeerAnswer: Equatable, Sendable {
     package var node: NodeID?
     /// The wall time that the answer tells, nanoseconds.
     package var wall: WallTime?
-    /// The highest version that both nodes speak. Means nothing without `node`.
-    package var version: ExchangeVersion
-    package var capabilities: Capabilities = []
     package var outcome: Outcome
 
-    package init(
-        node: NodeID? = nil, wall: WallTime? = nil, version: ExchangeVersion = .v1, outcome: Outcome
-    ) {
-        self.version = version
+    package init(node: NodeID? = nil, wall: WallTime? = nil, outcome: Outcome) {
         self.node = node
         self.wall = wall
         self.outcome = outcome

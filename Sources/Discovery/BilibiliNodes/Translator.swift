@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
 /// Carries out the calls that Core makes to other nodes. A node of this project is sent the message
-/// as it is, in the highest version that both speak. A bilibili node is sent requests with the same
+/// as it is. A bilibili node is sent requests with the same
 /// meaning, and its answers are translated back. So Core sends only one kind of message.
 ///
 /// A pure state machine, like Core: calls and answers go in, requests and replies come out.
@@ -20,8 +20,6 @@ package struct Translator {
         var kind = Kind.unknown
         /// The process that answered last, if it is a node of this project.
         var node: NodeID?
-        /// The highest version that both nodes speak, by the last response.
-        var version = ExchangeVersion.v1
         /// When everything was last fetched from the bilibili node, monotonic.
         var fetched: Instant?
         var nextFetch = Instant.min
@@ -38,7 +36,7 @@ package struct Translator {
         enum Stage {
             /// Asks which kind of node answers at the address.
             case identifying
-            case exchanging(ExchangeVersion)
+            case exchanging
             /// Asks a bilibili node whether it is reachable. If it is, Core is given this reply.
             case greeting(ExchangeReply)
             case fetching
@@ -99,9 +97,7 @@ package struct Translator {
     private mutating func begin(_ call: PeerCall, at now: Instant) {
         switch nodes[call.address]?.kind ?? .unknown {
         case .unknown: send(.nodes, for: call, .identifying, settings.callTimeout)
-        case .own:
-            let version = nodes[call.address]?.version ?? .v1
-            send(.exchange(call.exchange, version), for: call, .exchanging(version), call.timeout)
+        case .own: send(.exchange(call.exchange), for: call, .exchanging, call.timeout)
         case .bilibili: translate(call, at: now)
         }
     }
@@ -163,28 +159,21 @@ package struct Translator {
             }
             nodes[call.address, default: KnownNode()].kind = isOwn ? .own : .bilibili
             nodes[call.address]?.node = answer.node
-            nodes[call.address]?.version = answer.version
             begin(call, at: now)
-        case .exchanging(let version) where isOwn:
+        case .exchanging where isOwn:
             nodes[call.address]?.node = answer.node
-            nodes[call.address]?.version = answer.version
-            finish(call, reply(answer, in: version))
-        case .exchanging(let version) where Translator.isRefusal(answer.outcome):
+            finish(call, reply(answer))
+        case .exchanging where Translator.isRefusal(answer.outcome):
             if case .refused = answer.outcome, call.isCompressed {
-                // The node may be back at a release that reads no compressed message.
+                // The message may expand beyond the limit, or a proxy may take no compressed body.
                 var plain = call
                 plain.isCompressed = false
                 jobs[call.id]?.call = plain
                 return begin(plain, at: now)
             }
-            if case .refused = answer.outcome, version != .v1 {
-                // The node may be back at release 1.0. Its next response says what it speaks.
-                return send(
-                    .exchange(call.exchange, .v1), for: call, .exchanging(.v1), call.timeout)
-            }
             var answer = answer
             answer.node = nodes[call.address]?.node
-            finish(call, reply(answer, in: version))
+            finish(call, reply(answer))
         case .greeting where isOwn, .exchanging: identifyAgain(job, at: now)
         case .greeting(let reply):
             if case .answered = answer.outcome {
@@ -289,7 +278,7 @@ package struct Translator {
         calls[lastRequest] = call.id
         var request = PeerRequest(
             id: lastRequest, address: call.address, content: content, timeout: timeout)
-        if case .exchange(_, .v2) = content { request.isCompressed = call.isCompressed }
+        if case .exchange = content { request.isCompressed = call.isCompressed }
         outputs.append(.request(request))
     }
 
@@ -315,7 +304,7 @@ package struct Translator {
         outputs.append(.reply(call: call.id, reply))
     }
 
-    private func reply(_ answer: PeerAnswer, in version: ExchangeVersion) -> PeerReply {
+    private func reply(_ answer: PeerAnswer) -> PeerReply {
         let outcome: PeerReply.Outcome =
             switch answer.outcome {
             case .exchanged(let reply): .answered(reply)
@@ -324,9 +313,6 @@ package struct Translator {
             case .noAnswer(let reason), .unable(let reason): .failed(reason)
             case .answered, .all: .failed("the answer does not fit the question")
             }
-        var reply = PeerReply(
-            node: answer.node, wall: answer.wall, version: version, outcome: outcome)
-        reply.capabilities = answer.capabilities
-        return reply
+        return PeerReply(node: answer.node, wall: answer.wall, outcome: outcome)
     }
 }

@@ -36,7 +36,7 @@ package enum ClientCommands {
             ]),
         CommandGroup(
             name: "Back up",
-            subcommands: [BackupCommand.self, RestoreCommand.self, DowngradeStoreCommand.self]),
+            subcommands: [BackupCommand.self, RestoreCommand.self]),
         CommandGroup(
             name: "Covered by rules and status",
             subcommands: [DrainsCommand.self, NodesCommand.self],

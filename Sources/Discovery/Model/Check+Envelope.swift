@@ -1,15 +1,9 @@
-/// Declarations with options that release 1.1 does not know.
+/// The two envelopes of a declaration, for the options that no client declares plainly. Stores and
+/// export files hold both forms, and peers read no other.
 ///
-/// A node of 1.1 leaves out a check with an unknown option. It would list a critical instance as
-/// up, lose its secrets, and overrule the checking node by the checks that remain. So such options
-/// travel in one of two envelopes, and no client declares them plainly:
-///
-/// - The *fragment* of the URL, which 1.1 skips, if it can still make the check in its own way:
-///   `http://localhost:81/up#1.2/redirects=strict interval=5s`.
-/// - A *stand-in*, if 1.1 would get wrong results: `http://0/1.2/OPTIONS/TARGET`. It never calls
-///   the host `0`, and changes no state before 100 runs an hour apart, so it holds and shows what
-///   the checking node reports. Each other check has another stand-in, so a change there drops the
-///   secrets.
+/// - The *fragment* of the URL: `http://localhost:81/up#1.2/redirects=strict interval=5s`.
+/// - A *stand-in*, `http://0/1.2/OPTIONS/TARGET`, for options that change what is sent, or whom
+///   the check trusts. The options behind a stand-in are fixed, and mean nothing.
 extension Check {
     private static let fragmentStart = "#1.2/"
     private static let standInStart = "http://0/1.2/"
@@ -18,7 +12,6 @@ extension Check {
     /// The text that declares this check, unless it is a TTL.
     package var declaration: String {
         let target = "\(kind.rawValue)://\(authority)\(path)"
-        // Release 1.1 expects the name of the host in a certificate.
         let hasOtherName = serverName != nil || (alias != nil && verifiesCertificate)
         if isUnsafe || shakesHands || isGRPC || (kind == .https && hasOtherName) {
             let options = (plainOptions + enclosedOptions).joined(separator: ",")
@@ -52,30 +45,14 @@ extension Check {
         return words + (hasBody ? ["body"] : [])
     }
 
-    /// Stand-ins for the gRPC checks that these entries declare plainly, which release 1.1 cannot
-    /// read. A malformed entry stays, so that the client is told what it has written.
-    package static func standIns(for entries: [InstanceContent.Entry], addresses: [[UInt8]])
-        -> [InstanceContent.Entry]
-    {
-        entries.compactMap { entry in
-            guard !entry.value.starts(with: standInStart.utf8),
-                let check = Declarations(metadata: [entry], addresses: addresses).checks.first,
-                check.isGRPC
-            else { return nil }
-            return InstanceContent.Entry(key: entry.key, value: Array(check.declaration.utf8))
-        }
-    }
-
     /// Nil if the target is no stand-in.
     static func behindStandIn(_ target: [UInt8]) throws(Malformed) -> Check? {
         guard target.starts(with: standInStart.utf8) else { return nil }
-        // Release 1.1 would not notice a change behind that sign.
         if target.contains(UInt8(ascii: "#")) { throw Malformed("a stand-in has no fragment") }
         let options = target.dropFirst(standInStart.utf8.count).prefix { $0 != UInt8(ascii: "/") }
         var check = try read(Array(target[options.endIndex...].dropFirst()), [])
-        check.hasStandIn = true
         for option in options.split(separator: UInt8(ascii: ",")) {
-            if try !check.set(enclosed: option) { try check.set(option) }
+            if try !check.set(enclosed: option, isOfStandIn: true) { try check.set(option) }
         }
         return check
     }
@@ -85,7 +62,9 @@ extension Check {
         let fragment = target.drop { $0 != UInt8(ascii: "#") }
         guard fragment.starts(with: Self.fragmentStart.utf8) else { return }
         let options = fragment.dropFirst(Self.fragmentStart.utf8.count)
-        for option in options.split(separator: UInt8(ascii: ",")) { _ = try set(enclosed: option) }
+        for option in options.split(separator: UInt8(ascii: ",")) {
+            _ = try set(enclosed: option, isOfStandIn: false)
+        }
     }
 
     /// Whether a check may have this method at all. CONNECT would ask for a tunnel.
@@ -95,7 +74,9 @@ extension Check {
     }
 
     /// Returns false for an option that does not belong into this envelope, or to this target.
-    private mutating func set(enclosed option: ArraySlice<UInt8>) throws(Malformed) -> Bool {
+    private mutating func set(enclosed option: ArraySlice<UInt8>, isOfStandIn: Bool)
+        throws(Malformed) -> Bool
+    {
         let name = String(decoding: option.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
         let value = option.drop { $0 != UInt8(ascii: "=") }.dropFirst()
         let text = String(decoding: value, as: UTF8.self)
@@ -106,9 +87,9 @@ extension Check {
         case "redirects":
             guard let mode = Redirects(rawValue: text) else { return false }
             redirects = mode
-        case "method" where hasStandIn && isHTTP && Self.isMethod(text): method = text
-        case "body" where hasStandIn && isHTTP: hasBody = true
-        case "tls" where hasStandIn && kind == .tcp: shakesHands = true
+        case "method" where isOfStandIn && isHTTP && Self.isMethod(text): method = text
+        case "body" where isOfStandIn && isHTTP: hasBody = true
+        case "tls" where isOfStandIn && kind == .tcp: shakesHands = true
         default: return false
         }
         return true

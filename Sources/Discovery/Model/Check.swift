@@ -52,8 +52,6 @@ package struct Check: Equatable, Sendable {
     package var shakesHands = false
     /// Whether the request has a body; see `CheckHeader.bodyName`.
     package var hasBody = false
-    /// Whether release 1.1 cannot make the check, and needs a stand-in; see `Check+Envelope.swift`.
-    package var hasStandIn = false
     package var role = Role.declared
 
     package static let safeMethods = ["GET", "HEAD", "OPTIONS"]
@@ -155,7 +153,6 @@ extension Check {
             return
         }
         self = try Self.read(target, addresses)
-        hasStandIn = isGRPC
         for word in words.dropFirst() { try set(word) }
         try readFragment(of: target)
     }

@@ -38,16 +38,16 @@ package enum Backup {
                 || hasPermanentInstance(earlier.stored, unknownTo: stored)
         {
             let name = "\(path).\((stored.time - .epoch) / TimeSpan.second)"
-            try StoreFile.create(name, earlier, in: .current)
+            try StoreFile.create(name, earlier)
             kept = name
         }
-        try StoreFile.create(path, Contents(stored: stored), in: .current)
+        try StoreFile.create(path, Contents(stored: stored))
         return kept
     }
 
     /// Nil if there is no file, or one that is no backup.
     private static func backup(at path: String) -> Contents? {
-        do { return try read(path).contents } catch { return nil }
+        do { return try read(path) } catch { return nil }
     }
 
     /// A node remembers the end of a drain or a traffic rule for a while, so that is known too.
@@ -75,30 +75,16 @@ package enum Backup {
 
     /// Makes the file the store of the folder. Changes nothing unless the file can be read.
     package static func restore(_ path: String, into folder: String) throws -> Outcome {
-        var contents = try read(path).contents
+        var contents = try read(path)
         contents.stored?.isRestoredBackup = true
         let kept = try StoreFolder(folder)
-            .replace(with: contents, in: .current, keepingAs: "replaced", isCopy: false)
+            .replace(with: contents, keepingAs: "replaced", isCopy: false)
         WriteStamp(in: folder).remove()
         LossMarker(in: folder).remove()
         return Outcome(contents, kept: kept)
     }
 
-    /// Rewrites the folder's store for release 1.0. Nil if that release reads it already.
-    package static func downgrade(_ path: String) throws -> Outcome? {
-        guard Files.status(path) != nil else { throw StoreError.system(path) }
-        let folder = try StoreFolder(path)
-        try folder.recover()
-        let (contents, format) = try read(folder.file)
-        if format == .v1 { return nil }
-        let label = "format\(format.rawValue)"
-        return Outcome(
-            contents, kept: try folder.replace(with: contents, in: .v1, keepingAs: label))
-    }
-
-    private static func read(
-        _ path: String
-    ) throws(StoreError) -> (contents: Contents, format: StoreFormat) {
+    private static func read(_ path: String) throws(StoreError) -> Contents {
         try Files.refuseSpecial(path)
         let (contents, format): (Contents, StoreFormat?)
         do {
@@ -106,7 +92,7 @@ package enum Backup {
         } catch {
             throw error.description.hasPrefix(path) ? error : StoreError("\(path): \(error)")
         }
-        guard let format else { throw StoreError("\(path) is neither a backup nor a store") }
-        return (contents, format)
+        guard format != nil else { throw StoreError("\(path) is neither a backup nor a store") }
+        return contents
     }
 }

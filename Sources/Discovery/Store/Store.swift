@@ -213,8 +213,7 @@ package final class Store {
     private func migrate(
         _ contents: Contents, from format: StoreFormat, in folder: StoreFolder
     ) throws(StoreError) {
-        let kept = try folder.replace(
-            with: contents, in: .current, keepingAs: "format\(format.rawValue)")
+        let kept = try folder.replace(with: contents, keepingAs: "format\(format.rawValue)")
         report(.migrated(from: format, keptAs: kept ?? ""))
         reportUnreadable(of: contents)
     }
@@ -266,7 +265,7 @@ package final class Store {
             PRAGMA synchronous = FULL
             """)
         guard let tables = try Tables(existingIn: database) else {
-            return try Tables(creating: .current, in: database)
+            return try Tables(creatingIn: database)
         }
         try tables.complete()
         return tables

@@ -1,7 +1,7 @@
 internal import DiscoveryWire
 internal import Glibc
 
-/// Whole files. Migration, downgrade, backup and restore are all one operation: read a file of any
+/// Whole files. Migration, backup and restore are all one operation: read a file of any
 /// format, and create another one.
 enum StoreFile {
     /// Needs no right to write and no room on the disk, and changes nothing.
@@ -17,13 +17,11 @@ enum StoreFile {
     }
 
     /// The file appears complete and synced, or not at all.
-    static func create(
-        _ path: String, _ contents: Contents, in format: StoreFormat
-    ) throws(StoreError) {
+    static func create(_ path: String, _ contents: Contents) throws(StoreError) {
         let draft = "\(path).part"
         Files.remove(draft)
         do throws(StoreError) {
-            try fill(draft, contents, in: format)
+            try fill(draft, contents)
             try Files.sync(draft)
             try Files.rename(draft, to: path)
         } catch {
@@ -32,12 +30,9 @@ enum StoreFile {
         }
     }
 
-    private static func fill(
-        _ path: String, _ contents: Contents, in format: StoreFormat
-    ) throws(StoreError) {
+    private static func fill(_ path: String, _ contents: Contents) throws(StoreError) {
         let database = try Database(writing: path)
         try database.run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")
-        try Tables(creating: format, in: database).write(
-            contents.stored, moving: contents.unreadable)
+        try Tables(creatingIn: database).write(contents.stored, moving: contents.unreadable)
     }
 }

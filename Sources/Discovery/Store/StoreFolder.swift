@@ -66,11 +66,10 @@ final class StoreFolder {
     ///
     /// `isCopy`: the contents come from the present file. Otherwise that one may be unusable.
     func replace(
-        with contents: Contents, in format: StoreFormat, keepingAs label: String,
-        isCopy: Bool = true
+        with contents: Contents, keepingAs label: String, isCopy: Bool = true
     ) throws(StoreError) -> String? {
         do { try foldLogIn() } catch { if isCopy, !error.isCorruption { throw error } }
-        try StoreFile.create(successor, contents, in: format)
+        try StoreFile.create(successor, contents)
         let kept = Files.status(file) == nil ? nil : try keep(as: label)
         try Files.rename(successor, to: file)
         return kept

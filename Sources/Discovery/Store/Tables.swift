@@ -21,7 +21,7 @@ struct UnreadableRow {
     let reason: String
 }
 
-/// Reads and writes the tables of one file, in the format that the file has.
+/// Reads the tables of one file in any format, and writes those of the current format.
 struct Tables {
     let database: Database
     let format: StoreFormat
@@ -38,8 +38,8 @@ struct Tables {
         guard let format = StoreFormat(rawValue: number) else {
             throw StoreError(
                 "the file has store format \(number), and this release reads up to format "
-                    + "\(StoreFormat.current.rawValue): run discovery downgrade-store of the "
-                    + "release that wrote it")
+                    + "\(StoreFormat.current.rawValue): run the release that wrote it, "
+                    + "or restore a backup of this release")
         }
         guard try database.hasTable("records") else {
             throw StoreError("the file lacks the table records", isCorruption: true)
@@ -47,9 +47,10 @@ struct Tables {
         (self.database, self.format) = (database, format)
     }
 
-    /// Adds what a salvaged file may lack. Release 1.0 goes by the number of the format alone.
+    /// Adds what a salvaged file may lack. A file of an earlier format stays as it is.
     func complete() throws(StoreError) {
-        try database.run("\(Self.sideTables); \(labelTable)")
+        guard format == .current else { return }
+        try database.run(Self.sideTables)
         if try database.integer("PRAGMA user_version") != 0 { return }
         try database.run("PRAGMA user_version = \(format.rawValue)")
     }
@@ -58,32 +59,23 @@ struct Tables {
     private static let sideTables = """
         CREATE TABLE IF NOT EXISTS events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS last_write
-            (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL)
+            (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL);
+        CREATE TABLE IF NOT EXISTS label
+            (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, cluster BLOB, env BLOB,
+             forgotten INTEGER, restored INTEGER, unconfirmed INTEGER)
         """
 
-    /// Release 1.0 gets its file as it would have written it.
-    private var labelTable: String {
-        format == .v1
-            ? ""
-            : """
-            CREATE TABLE IF NOT EXISTS label
-                (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, cluster BLOB, env BLOB,
-                 forgotten INTEGER, restored INTEGER, unconfirmed INTEGER)
-            """
-    }
-
-    init(creating format: StoreFormat, in database: Database) throws(StoreError) {
-        (self.database, self.format) = (database, format)
-        let kind = format == .v1 ? "" : ", kind INTEGER NOT NULL"
+    init(creatingIn database: Database) throws(StoreError) {
+        (self.database, format) = (database, .current)
         // All or nothing: a file with half of the tables could never be used again.
         try database.transaction { () throws(StoreError) in
             try database.run(
                 """
                 CREATE TABLE records
-                    (key BLOB PRIMARY KEY, heard INTEGER, record BLOB NOT NULL\(kind))
+                    (key BLOB PRIMARY KEY, heard INTEGER, record BLOB NOT NULL,
+                     kind INTEGER NOT NULL)
                     WITHOUT ROWID;
                 \(Self.sideTables);
-                \(labelTable);
                 PRAGMA user_version = \(format.rawValue)
                 """)
         }
@@ -205,6 +197,7 @@ struct Tables {
     /// Writes all or nothing. The unreadable rows move to their own table first, so that no write
     /// replaces one.
     func write(_ transaction: Transaction?, moving unreadable: [UnreadableRow]) throws(StoreError) {
+        precondition(format == .current, "a file of an earlier format is migrated first")
         try database.transaction { () throws(StoreError) in
             for row in unreadable { try move(row) }
             guard let transaction else { return }
@@ -215,7 +208,7 @@ struct Tables {
             try write(transaction.events)
             let (time, missing) = (transaction.time, transaction.missing)
             try database.run("REPLACE INTO last_write VALUES (1, \(time.nanoseconds), \(missing))")
-            if format != .v1 { try writeLabel(of: transaction) }
+            try writeLabel(of: transaction)
         }
     }
 
@@ -233,19 +226,17 @@ struct Tables {
     private func write(_ rows: [Transaction.Row]) throws(StoreError) {
         if rows.isEmpty { return }
         let insertion = try database.prepare(
-            format == .v1
-                ? "REPLACE INTO records (key, heard, record) VALUES (?, ?, ?)"
-                : "REPLACE INTO records (key, heard, record, kind) VALUES (?, ?, ?, ?)")
+            "REPLACE INTO records (key, heard, record, kind) VALUES (?, ?, ?, ?)")
         let deletion = try database.prepare(Self.recordDeletion)
-        for row in rows where format != .v1 || !row.key.isTrafficRule {
+        for row in rows {
             guard let record = row.record else {
                 deletion.bind(row.key.packed, at: 1)
                 try deletion.run()
                 continue
             }
             insertion.bind(row.heard?.nanoseconds, at: 2)
-            if format != .v1 { insertion.bind(Int64(KeyKind(of: row.key).rawValue), at: 4) }
-            let bytes = StoredRecord.bytes(of: record, in: format)
+            insertion.bind(Int64(KeyKind(of: row.key).rawValue), at: 4)
+            let bytes = StoredRecord.bytes(of: record)
             try insertion.lend(row.key.packed, at: 1) { () throws(StoreError) in
                 try insertion.lend(bytes, at: 3, to: insertion.run)
             }
@@ -258,8 +249,8 @@ struct Tables {
     private func write(_ events: [Event]) throws(StoreError) {
         if events.isEmpty { return }
         let insertion = try database.prepare("INSERT INTO events (event) VALUES (?)")
-        for event in events where format != .v1 || event.kind.isInVersion1 {
-            try insertion.lend(StoredEvent.bytes(of: event, in: format), at: 1, to: insertion.run)
+        for event in events {
+            try insertion.lend(StoredEvent.bytes(of: event), at: 1, to: insertion.run)
         }
         let surplus = "(SELECT max(id) FROM events) - \(Event.countMax)"
         try database.run("DELETE FROM events WHERE id <= \(surplus)")

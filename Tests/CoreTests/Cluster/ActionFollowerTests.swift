@@ -15,7 +15,6 @@ struct ActionFollowerTests {
 
     init() {
         let (here, there) = (["d1", "d2"], ["e1", "e2"])
-        cluster.current = Set(here + there)
         func narrow(_ settings: inout NodeSettings) { settings.cluster.batchBytesMax = 2_048 }
         near = here.map { [cluster] in
             cluster.start($0, seeds: here, zones: ["sh002": there], narrow)

@@ -12,7 +12,6 @@ struct AntiEntropyTests {
 
     @Test func `what one node fetches from another zone reaches its whole zone at once`() {
         let cluster = TestCluster()
-        cluster.current = ["d1", "d2", "e1"]
         let near = seeds.map { cluster.start($0, seeds: seeds, zones: ["sh002": ["e1"]]) }
         let far = cluster.start("e1", zone: "sh002", zones: ["sh001": seeds])
         cluster.firewalls = ["e1>d1", "e1>d2", "d2>e1"]

@@ -12,7 +12,6 @@ private struct Rig {
     init(lead: TimeSpan) {
         let seeds = ["d1", "d2", "d3"]
         cluster = TestCluster()
-        cluster.current = Set(seeds)
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         peer = cluster.start("d2", seeds: seeds)
         cluster.start("d3", seeds: seeds)

@@ -58,7 +58,7 @@ struct ReplicationTests {
         _ = node.register("h1", zone: "sh002")
         cluster.wait(TimeSpan.second)
         #expect(node.renew("h1", zone: "sh002")?.code == 0)
-        cluster.wait(TimeSpan.second)
+        cluster.wait(3 * TimeSpan.second)
         let there = ["x1", "x2"].map { cluster.recorder($0) }
         #expect(there.flatMap(\.hosts) == ["h1"])
         #expect(there.flatMap(\.renewed) == ["h1"])
@@ -383,7 +383,7 @@ struct ReplicationTests {
 
     @Test func `an overdue instance that a proxy refuses is not sent without end`() {
         let cluster = TestCluster()
-        let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.batchCountMax = 1 }
+        let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.batchCountMax = 32 }
         let peer = cluster.record("d2")
         peer.answer = { [unowned peer] exchange in
             guard case .changes(let changes) = exchange, !changes.renewals.isEmpty else {

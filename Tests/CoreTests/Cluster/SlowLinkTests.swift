@@ -10,7 +10,6 @@ struct SlowLinkTests {
     private let far: TestNode
 
     init() {
-        cluster.current = ["d1", "e1", "e2"]
         near = cluster.start("d1", zones: ["sh002": ["e1"]]) { $0.cluster.buckets = 256 }
         far = cluster.start("e1", zone: "sh002", zones: ["sh001": ["d1"]]) {
             $0.cluster.buckets = 256
@@ -88,18 +87,6 @@ struct SlowLinkTests {
         #expect(sent.count <= 65 && sent.allSatisfy(\.records.isEmpty))
         #expect(sent.flatMap(\.renewals).allSatisfy { $0.digest != nil })
         #expect(far.node.overdueCount == 0)
-    }
-
-    @Test func `heartbeats that a downgraded peer has skipped are sent again by name`() {
-        register(0..<1)
-        cluster.wait(TimeSpan.second)
-        cluster.withoutIndirectChecks = ["e1"]
-        let start = cluster.traffic.count
-        _ = near.renew("h0")
-        register(1..<2)
-        cluster.wait(TimeSpan.second)
-        #expect(
-            batches(since: start).flatMap(\.renewals).map { $0.digest == nil } == [false, true])
     }
 
     @Test func `queued heartbeats cost no healthy instance its place, and a dead one leaves`() {

@@ -29,7 +29,7 @@ struct StartupSyncTests {
             let call = calls.remove(at: index)
             let id = NodeID(Array(address.utf8).reduce(0) { $0 << 8 | UInt64($1) })
             node.send { _, _ in .peerReplied(call.id, PeerReply(node: id, outcome: outcome)) }
-            calls += node.takeCalls()
+            calls += node.takeCalls(answeringChecksAs: id)
         }
 
         func wait(_ duration: TimeSpan) {
@@ -259,6 +259,7 @@ struct StartupSyncTests {
         let id = node.takeCalls()[0].id
         let sums = PeerReply(node: NodeID(2), outcome: .answered(.digests([5], isComplete: true)))
         node.send { _, _ in .peerReplied(id, sums) }
+        _ = node.takeCalls(answeringChecksAs: NodeID(2))
         #expect(node.takeJoined())
         #expect(isComplete(node) == false)
     }

@@ -6,7 +6,6 @@ import Testing
 @Suite struct TombstoneDeliveryTests {
     @Test func `a peer gets the tombstones once, however often it becomes the relay`() {
         let (cluster, far) = (TestCluster(), ["e1", "e2"])
-        cluster.current = Set(far + ["d1"])
         let stored = cluster.store(days: 0, [cluster.tombstone("gone", days: 1)])
         cluster.start("d1", seeds: ["d1"], zones: ["sh002": far], stored: stored)
         for address in far {
@@ -17,7 +16,6 @@ import Testing
 
     @Test func `a tombstone from after the first ping reaches a zone only by replication`() {
         let (cluster, far) = (TestCluster(), ["e1", "e2"])
-        cluster.current = Set(far + ["d1"])
         let stored = cluster.store(days: 0, [cluster.instance("gone")])
         let node = cluster.start("d1", seeds: ["d1"], zones: ["sh002": far], stored: stored)
         for address in far {

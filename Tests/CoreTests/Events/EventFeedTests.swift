@@ -10,7 +10,6 @@ import Testing
 
     private func start(_ count: Int = 3) -> [TestNode] {
         let names = Array(names.prefix(count))
-        cluster.current = Set(names)
         let nodes = names.map { cluster.start($0, seeds: names) }
         cluster.wait(2 * TimeSpan.second)
         return nodes
@@ -100,7 +99,6 @@ import Testing
         _ = nodes[0].register("h1", author: "ann")
         cluster.wait(TimeSpan.second)
         _ = nodes[0].cancel("h1")
-        cluster.current.insert("d3")
         let late = cluster.start("d3", seeds: names)
         #expect(told(try read(late, .since(.epoch)).events) == ["registered ann", "cancelled "])
     }

@@ -11,7 +11,6 @@ struct IncompleteHistoryTests {
 
     /// d2 is no seed of d1.
     init() {
-        cluster.current = ["d1", "d2"]
         one = cluster.start("d1")
         other = cluster.start("d2", seeds: ["d1"])
         cluster.wait(100 * TimeSpan.second)

@@ -22,15 +22,16 @@ final class CheckRig {
     private let zones: [String: [String]]
     private let change: (inout NodeSettings) -> Void
 
-    /// `zones`: the addresses in each. Those that begin with "old" are of release 1.0.
+    /// `zones`: the addresses in each. The address "go" is a recorder that poses as a bilibili
+    /// node.
     init(
         _ zones: [String: [String]] = ["sh001": ["d1"]],
         _ change: @escaping (inout NodeSettings) -> Void = { _ in }
     ) {
         (self.zones, self.change) = (zones, change)
         let addresses = zones.values.joined().sorted()
-        cluster.current = Set(addresses.filter { !$0.hasPrefix("old") })
-        for address in addresses { start(address) }
+        if addresses.contains("go") { _ = cluster.record("go", isBilibili: true) }
+        for address in addresses where address != "go" { start(address) }
         run(seconds: 5)
     }
 
@@ -39,11 +40,7 @@ final class CheckRig {
         let zone = zones.first { $0.value.contains(address) }?.key ?? ""
         let node = cluster.start(
             address, zone: zone, seeds: zones[zone] ?? [], zones: zones.filter { $0.key != zone },
-            stored: stored
-        ) {
-            $0.isHealthAware = !address.hasPrefix("old")
-            change(&$0)
-        }
+            stored: stored, change)
         node.send { _, _ in
             .checksAllowed { check, _ in check.host.hasPrefix("forbidden") ? "checks.allow" : nil }
         }

@@ -26,11 +26,6 @@ final class TestCluster {
     var cuts: Set<String> = []
     /// Directed pairs of which the second takes the first for none of its cluster.
     var notAdmitted: Set<String> = []
-    /// The nodes that speak version 2 of the replication protocol. Two of them speak it with each
-    /// other.
-    var current: Set<String> = []
-    /// The nodes that announce no capabilities, like release 1.1.
-    var withoutIndirectChecks: Set<String> = []
     /// Directed pairs of which only the calls of the first fail.
     var firewalls: Set<String> = []
     /// How long a call of the node takes to arrive; nil if it fails.
@@ -234,12 +229,10 @@ final class TestCluster {
     /// `wall`: the clock of whoever answers, who tells whole seconds.
     private func reply(
         _ outcome: PeerReply.Outcome, from id: NodeID?, at wall: WallTime, to call: PeerCall,
-        _ caller: TestNode, in version: ExchangeVersion = .v1
+        _ caller: TestNode
     ) {
         let seconds = WallTime.epoch + wall.milliseconds / 1_000 * TimeSpan.second
-        var reply = PeerReply(node: id, wall: seconds, version: version, outcome: outcome)
-        reply.capabilities = withoutIndirectChecks.contains(call.address) ? [] : .all
-        feed(caller, .peerReplied(call.id, reply))
+        feed(caller, .peerReplied(call.id, PeerReply(node: id, wall: seconds, outcome: outcome)))
     }
 
     private func deliver(_ call: PeerCall, from address: String, to caller: TestNode) {
@@ -266,13 +259,12 @@ final class TestCluster {
         if notAdmitted.contains(way) {
             return reply(.notAdmitted("code -403"), from: id, at: callee.now.wall, to: call, caller)
         }
-        let version: ExchangeVersion = current.isSuperset(of: [address, name]) ? .v2 : .v1
-        guard let answer = callee.answer(call.exchange, in: version) else {
+        guard let answer = callee.answer(call.exchange) else {
             return reply(.refused("no answer"), from: id, at: callee.now.wall, to: call, caller)
         }
         replies.append(answer)
         // The answer may be lost on the way back.
         if cuts.contains("\(call.address)>\(address)") { return fail(call, "cut off", caller) }
-        reply(.answered(answer), from: id, at: callee.now.wall, to: call, caller, in: version)
+        reply(.answered(answer), from: id, at: callee.now.wall, to: call, caller)
     }
 }

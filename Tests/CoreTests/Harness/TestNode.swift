@@ -234,14 +234,23 @@ final class TestNode {
 
     // MARK: Other nodes
 
-    /// What the node answers to another one.
-    func answer(_ exchange: Exchange, in version: ExchangeVersion = .v1) -> ExchangeReply? {
-        guard
-            case .exchanged(let reply, _)? = take(
-                send { id, _ in .requested(id, .exchange(exchange, version)) })
-        else {
-            return nil
+    /// A starting node asks for the states of checks last. Has `peer` respond that it knows none,
+    /// and returns the other calls.
+    func takeCalls(answeringChecksAs peer: NodeID) -> [PeerCall] {
+        let question = Exchange.entries(
+            Entries(buckets: [UInt16(node.settings.cluster.buckets + 1)]))
+        let calls = takeCalls()
+        for call in calls where call.exchange == question {
+            guard let outcome = Recorder.agree(question) else { continue }
+            send { _, _ in .peerReplied(call.id, PeerReply(node: peer, outcome: outcome)) }
         }
+        return calls.filter { $0.exchange != question } + takeCalls()
+    }
+
+    /// What the node answers to another one.
+    func answer(_ exchange: Exchange) -> ExchangeReply? {
+        let id = send { id, _ in .requested(id, .exchange(exchange)) }
+        guard case .exchanged(let reply)? = take(id) else { return nil }
         return reply
     }
 

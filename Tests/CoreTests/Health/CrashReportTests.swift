@@ -8,7 +8,6 @@ import Testing
     private let nodes: [TestNode]
 
     init() {
-        cluster.current = ["d1", "d2", "d3"]
         nodes = [
             cluster.start("d1", seeds: ["d2"], zones: ["sh002": ["d3"]]),
             cluster.start("d2", seeds: ["d1"], zones: ["sh002": ["d3"]]),

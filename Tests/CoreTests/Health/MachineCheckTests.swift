@@ -122,18 +122,6 @@ import Testing
         #expect(holdsRecord == [false, false, false])
     }
 
-    @Test func `a check that timed out beside release 1.1 yields to the next machine`() {
-        rig.cluster.withoutIndirectChecks = ["d3"]
-        rig.run(seconds: 11)
-        registerWatchdog()
-        rig.run(seconds: 60)
-        rig.cluster.withoutIndirectChecks = []
-        rig.run(seconds: 11)
-        register("new")
-        rig.run(seconds: 45)
-        #expect(holdsRecord == [false, false, false] && rig.lists("new") == [true, true, true])
-    }
-
     @Test func `a node of another zone that has missed heartbeats removes no check`() throws {
         let rig = CheckRig(["sh001": ["d1"], "sh002": ["e1"]])
         registerWatchdog(in: rig)

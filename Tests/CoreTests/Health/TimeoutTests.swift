@@ -188,19 +188,6 @@ import Testing
         #expect(rig.nodes.map(\.listed) == [["h3", "h4"], ["h3", "h4"]])
     }
 
-    @Test func `nodes of release 1.1 are sent a time-out as a report`() {
-        let hosts = ["a", "b"]
-        rig.cluster.withoutIndirectChecks = ["e1"]
-        rig.run(seconds: 11)
-        for host in hosts { rig.register(host, probe) }
-        rig.results["a"] = timedOut
-        rig.run(seconds: 3)
-        #expect(rig["e1"].listed == ["b"])
-        rig.results = [:]
-        rig.run(seconds: 3)
-        #expect(rig["e1"].listed == hosts)
-    }
-
     // MARK: Unlisting and removal
 
     @Test(arguments: ["/ interval=2s failures=1", "ttl=2s"])
@@ -240,7 +227,6 @@ import Testing
     @Test func `a node that has forgotten its peers behind a partition is no majority`() {
         let rig = CheckRig { $0.protectionCeiling = 2 * TimeSpan.minute }
         for address in ["d2", "d3"] {
-            rig.cluster.current.insert(address)
             rig.cluster.start(address, seeds: ["d1"])
         }
         rig.register("a", probe, more: removal)

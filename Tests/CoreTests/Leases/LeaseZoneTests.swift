@@ -12,7 +12,6 @@ import Testing
     }
 
     @Test func `an update from another zone does not move a lease there`() {
-        cluster.current = ["d1", "e1"]
         let near = cluster.start("d1", seeds: ["d1"], zones: ["sh002": ["e1"]])
         let far = startFar(knowing: "d1")
         _ = near.register("a")
@@ -28,7 +27,6 @@ import Testing
     @Test(arguments: History.allCases)
     func `a zone keeps an instance whose heartbeats come from across a partition`(history: History)
     {
-        cluster.current = ["d1", "d2", "e1"]
         let near = cluster.start("d1", seeds: ["d1", "d2"])
         cluster.start("d2", seeds: ["d1", "d2"])
         for host in 0..<8 { _ = near.register("near\(host)") }

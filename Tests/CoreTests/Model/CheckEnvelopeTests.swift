@@ -2,7 +2,7 @@ import Testing
 
 @testable import DiscoveryCore
 
-/// Checks with options that release 1.1 does not know.
+/// Checks with options that travel in an envelope.
 @Suite struct CheckEnvelopeTests {
     private static let post = "http://0/1.2/interval=1s,method=POST/http://a/ interval=1h"
 
@@ -39,8 +39,7 @@ import Testing
                 check.redirects = has(5) ? .off : .lenient
             }
             let read = try #require(declared(check.declaration).checks.first)
-            check.hasStandIn = read.hasStandIn
-            #expect(read == check && (read.hasStandIn || !check.isUnsafe))
+            #expect(read == check)
         }
     }
 
@@ -58,32 +57,15 @@ import Testing
         #expect(declared("http://h/#1.2/method=POST,body,later=1") == declared("http://h/"))
     }
 
-    @Test(arguments: [[], ["d1", "d2"]])
-    func `a gRPC check gets a stand-in only while a node needs one`(earlier: [String]) throws {
-        let rig = CheckRig(["sh001": ["d1", "d2", "d3"]])
-        rig.cluster.withoutIndirectChecks = Set(earlier)
-        rig.run(seconds: 25)
-        for index in 0..<10 { rig.register("h\(index)", "grpc", at: "d3", address: "grpc://a:1") }
-        rig.run(seconds: 3)
-        let held = try #require(rig["d1"].held("h0"))
-        let text = String(
-            decoding: held.content.value(for: "discovery.check.0") ?? [], as: UTF8.self)
-        #expect(earlier.isEmpty ? text == "grpc" : text.hasPrefix("http://0/1.2/"))
-        #expect(Declarations(held.content).checks == declared("grpc://a:1").checks)
-        #expect((rig["d3"].node.checks.table.ownCheckCount == 10) == !earlier.isEmpty)
-    }
-
-    @Test(arguments: [["d1", "d2"], ["d1", "d2", "d3"]])
-    func `only a node that knows the options makes such a check`(earlier: [String]) {
-        let rig = CheckRig(["sh001": ["d1", "d2", "d3"], "sh002": ["e1"]])
-        rig.cluster.withoutIndirectChecks = Set(earlier)
-        rig.run(seconds: 25)
-        for index in 0..<20 { rig.register("h\(index)", Self.post, at: "e1") }
-        rig.run(seconds: 3)
-        // The rig's earlier nodes differ only in what they announce: their runs do not count.
-        let checking = earlier.contains("d3") ? "e1" : "d3"
-        let runs = rig.runs.filter { !earlier.contains($0.node) }
-        #expect(Set(runs.map(\.node)) == [checking])
-        #expect(rig[checking].node.checks.table.ownCheckCount == 20)
+    @Test func `a gRPC check stays as it was written, and equals its stand-in`() throws {
+        let cluster = TestCluster()
+        _ = cluster.record("go", isBilibili: true)
+        let node = cluster.start("d1", seeds: ["go", "absent"])
+        _ = node.register("a", metadata: [("discovery.check", "grpc://a:1")])
+        let held = try #require(node.held("a"))
+        #expect(held.content.value(for: "discovery.check") == Array("grpc://a:1".utf8)[...])
+        let check = try #require(held.declared.checks.first)
+        #expect(check.declaration.hasPrefix("http://0/1.2/"))
+        #expect(declared(check.declaration).checks == [check])
     }
 }

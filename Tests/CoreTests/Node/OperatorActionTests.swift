@@ -189,10 +189,10 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a deregistration outbids an update only beside release 1.1`(isMixed: Bool) throws {
+    func `a deregistration outbids an update only beside a bilibili node`(isMixed: Bool) throws {
         let cluster = TestCluster()
-        (cluster.current, cluster.withoutIndirectChecks) = (["d1", "d2"], isMixed ? ["d2"] : [])
-        let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
+        _ = cluster.record("d2", isBilibili: isMixed)
+        let nodes = [cluster.start("d1", seeds: ["d1", "d2"])]
         _ = nodes[0].registering("a")
         cluster.wait(TimeSpan.second)
         let cancel = Record(key: key("a"), version: cluster.now.version, kind: .cancelled)
@@ -300,7 +300,10 @@ import Testing
         #expect(causes == [nil, nil])
     }
 
-    @Test func `a record of release 1.1 starts and ends operator actions by its metadata`() throws {
+    @Test
+    func `a record without versions of actions starts and ends operator actions by its metadata`()
+        throws
+    {
         let node = TestNode()
         func hear(_ lead: TimeSpan, _ status: InstanceStatus, _ metadata: [(String, String)]) {
             let content = content(metadata: metadata)
@@ -343,27 +346,19 @@ import Testing
         #expect(bilibili.records.map(\.age) == [0])
     }
 
-    @Test func `a bilibili node is told of an evacuation again once no earlier release is left`() {
+    @Test func `a bilibili node is told of an evacuation again after its own update`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)
-        let node = cluster.start("d1", seeds: ["d1", "d2", "g1"])
+        let node = cluster.start("d1", seeds: ["d1", "g1"])
         cluster.wait(10 * TimeSpan.second)
         for host in ["a", "b"] { _ = node.registering(host) }
         _ = node.steering(.machine("a"), .forAnHour)
-        cluster.withoutIndirectChecks = ["d2"]
-        _ = cluster.record("d2")
         cluster.wait(20 * TimeSpan.second)
         bilibili.forget()
         _ = node.set(
             [.init(key: key("a"), status: .up)], sender: .ownZone, version: node.now.version)
         cluster.wait(2 * TimeSpan.second)
-        func isToldOut() -> Bool {
-            bilibili.records.contains { $0.state?.statusForBilibili == .waiting }
-        }
-        #expect(!isToldOut())
-        cluster.cut("d1", "d2")
-        cluster.wait(30 * TimeSpan.second)
-        #expect(isToldOut())
+        #expect(bilibili.records.contains { $0.state?.statusForBilibili == .waiting })
     }
 
     @Test(arguments: [false, true])

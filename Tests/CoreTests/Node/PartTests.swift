@@ -94,7 +94,7 @@ private func leases(slots: UInt32) -> Leases {
         let admissions = [10, 95].map {
             removals.admit(key("a"), version: 5, heartbeatAge: $0 * second, in: step(at: 105))
         }
-        #expect(admissions == [.admitted, .evicted(heartbeatAge: 95 * second)])
+        #expect(admissions == [.admitted, .evicted])
     }
 }
 
@@ -177,13 +177,11 @@ private func leases(slots: UInt32) -> Leases {
     @Test func `bilibili nodes are not shown the last instance of an app as out`() {
         var draft = registry("a")[0].draft
         draft.conditions.crash = Health(.critical, reason: .none, observer: [], since: 1)
-        func isOut(_ registry: Registry, _ gaps: Gaps) -> Bool {
-            LegacyPeers.projectsOut(draft, at: 0, registry, gaps)
+        func isOut(_ registry: Registry, hasPeer: Bool = true) -> Bool {
+            LegacyPeers.projectsOut(draft, at: 0, registry, hasPeer: hasPeer)
         }
-        let bilibili = Gaps.of(nil, .v1)
-        #expect(!isOut(registry("a"), bilibili) && isOut(registry("a", "b"), bilibili))
-        #expect(
-            isOut(registry("a"), .of(NodeID(2), .v1)) && !isOut(registry("a"), .of(NodeID(2), .v2)))
+        #expect(!isOut(registry("a")) && isOut(registry("a", "b")))
+        #expect(!isOut(registry("a", "b"), hasPeer: false))
     }
 }
 

@@ -6,8 +6,6 @@ import Testing
 @Suite struct RestorationTests {
     private let cluster = TestCluster()
 
-    init() { cluster.current = ["d1", "d2"] }
-
     @discardableResult
     private func start(
         _ address: String, _ stored: Transaction?, name: String = "prod", hasStore: Bool = true

@@ -9,8 +9,6 @@ import Testing
     private let cluster = TestCluster()
     private let addresses = ["d1", "d2", "d3"]
 
-    init() { cluster.current = Set(addresses) }
-
     private var recent: Transaction {
         cluster.store(days: 0, [cluster.instance("kept"), cluster.tombstone("gone", days: 34)])
     }
@@ -120,7 +118,7 @@ import Testing
         var changes = Changes(isSameZone: true)
         changes.records = removal.record.map { [$0] } ?? []
         changes.lineage = nodes[1].node.cluster.lineage
-        _ = nodes[0].answer(.changes(changes), in: .v2)
+        _ = nodes[0].answer(.changes(changes))
         cluster.wait(TimeSpan.minute)
         #expect(nodes.allSatisfy { $0.node.removals.forgottenUntil == removal.record?.version })
         #expect(nodes.flatMap(refusals).isEmpty)
@@ -162,12 +160,12 @@ import Testing
         #expect((nodes + [last]).allSatisfy { $0.node.restoration.hasHistory })
     }
 
-    @Test func `a caller of an earlier release gets and brings no record before the judgement`() {
+    @Test func `a caller without a lineage gets and brings no record before the judgement`() {
         let late = start("d3", old)
         var changes = Changes(isSameZone: true)
         changes.records = [record("new", version: RecordVersion(at: cluster.now.wall))]
-        #expect(late.answer(.changes(changes), in: .v2) == nil && late.held("new") == nil)
-        let entries = late.answer(.entries(Entries(buckets: Array(0..<16))), in: .v2)
+        #expect(late.answer(.changes(changes)) == nil && late.held("new") == nil)
+        let entries = late.answer(.entries(Entries(buckets: Array(0..<16))))
         guard case .changes(let reply)? = entries else {
             Issue.record("the response is \(String(describing: entries))")
             return
@@ -175,14 +173,14 @@ import Testing
         #expect(reply.newer.isEmpty && reply.lineage.lacksHistory)
     }
 
-    @Test func `a caller of an earlier release that is no seed becomes a member, and is asked`() {
+    @Test func `a caller without a lineage that is no seed becomes a member, and is asked`() {
         let first = cluster.start("other", seeds: ["other"], stored: recent) { $0.hasStore = true }
         let late = start("d3", old)
         var changes = Changes(isSameZone: true)
         let now = first.now.monotonic
         changes.records =
             first.node.records.record(of: first.node.own.key, at: now).map { [$0] } ?? []
-        #expect(late.answer(.changes(changes), in: .v2) == nil)
+        #expect(late.answer(.changes(changes)) == nil)
         cluster.wait(20 * TimeSpan.second)
         #expect(refusals(of: late) == [.outdated] && late.held("gone") == nil)
     }

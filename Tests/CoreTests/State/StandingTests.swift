@@ -56,7 +56,7 @@ struct StandingTests {
         for zone in ["x", "y", "z"] { node.deploy("1", count: 2, zone: zone) }
         node.deploy("2", count: 1, zone: "x")
         #expect(node.update(.split(["2": 100]))?.refusalText.contains("7.0 times") == true)
-        // Release 1.3 takes this request.
+        // A whole new split is only warned of.
         let warnings = node.steer(split, .split(["2": 100]))?.trafficReport?.effect.split?.warnings
         #expect(warnings?.last?.contains("7.0 times") == true)
         #expect(node.node.report(at: node.now).traffic.overloaded == 1)

@@ -78,7 +78,6 @@ struct EvacuationTests {
 
     @Test func `the earlier evacuation holds also if its node's clock is ahead`() {
         let cluster = TestCluster()
-        cluster.current = ["d1", "d2"]
         let ahead = cluster.start("d1", seeds: ["d2"], skew: 2 * TimeSpan.minute)
         let right = cluster.start("d2", seeds: ["d1"])
         right.fill(["x": 1, "y": 1])
@@ -243,12 +242,12 @@ struct EvacuationTests {
     }
 
     @Test(arguments: ["x1", "x2"])
-    func `the relay of a zone is a node that keeps traffic rules`(earlier: String) {
-        let rig = CheckRig(["sh001": ["d1"], "sh002": ["x1", "x2"]])
-        rig.cluster.withoutIndirectChecks = [earlier]
-        rig.start("d1")
-        rig.run(seconds: 30)
-        #expect(rig["d1"].node.targets.filter { $0 != "d1" } == [earlier == "x1" ? "x2" : "x1"])
+    func `the relay of a zone is a node that keeps traffic rules`(bilibili: String) {
+        let cluster = TestCluster()
+        for peer in ["x1", "x2"] { _ = cluster.record(peer, isBilibili: peer == bilibili) }
+        let node = cluster.start("d1", zones: ["sh002": ["x1", "x2"]])
+        cluster.wait(30 * TimeSpan.second)
+        #expect(node.node.targets == [bilibili == "x1" ? "x2" : "x1"])
     }
 
     @Test func `a bilibili node is sent the status, and its echo brings no drain`() throws {
@@ -273,28 +272,8 @@ struct EvacuationTests {
         #expect(ended.state?.statusForBilibili == .up && ended.version > sent.version)
     }
 
-    @Test func `a bilibili node is overruled only when no earlier release would undo it`() throws {
-        let cluster = TestCluster()
-        (cluster.current, cluster.withoutIndirectChecks) = (["d1", "d2"], ["d2"])
-        _ = cluster.record("go", isBilibili: true)
-        let node = cluster.start("d1", seeds: ["d2", "go"])
-        cluster.start("d2", seeds: ["d1"])
-        node.fill(["x": 1, "y": 1])
-        cluster.wait(11 * TimeSpan.second)
-        node.steering(.zone("x"), .forAnHour)
-        cluster.wait(TimeSpan.second)
-        let written = RecordVersion(at: node.now.wall)
-        _ = node.register("x0", zone: "x", sender: .ownZone, version: written)
-        cluster.wait(3 * TimeSpan.second)
-        #expect(node.node.held(key("x0", zone: "x"))?.version == written)
-        cluster.kill("d2")
-        cluster.wait(15 * TimeSpan.second)
-        #expect(try #require(node.node.held(key("x0", zone: "x"))).version > written)
-    }
-
     @Test func `a bilibili node at the address of an earlier peer follows no schedule`() {
         let cluster = TestCluster()
-        cluster.current = ["d1", "d2"]
         let node = cluster.start("d1", seeds: ["d2"])
         cluster.start("d2", seeds: ["d1"])
         node.fill(["x": 1, "y": 1])

@@ -178,16 +178,15 @@ struct SplitTests {
         #expect(other != nil && node.node.reviews.isEmpty)
     }
 
-    @Test func `a peer of release 1_2 finds no difference in a split`() {
+    @Test func `a comparison finds a difference in a split`() {
+        let question = Exchange.compare(digest: 0, rules: [0, 0])
+        #expect(node.answer(question) == .same(isComplete: false))
         node.steer(subject, .split(["2": 0]), isForced: true)
-        #expect(node.answer(.compare(digest: 0, rules: [0]), in: .v2) == .same(isComplete: false))
-        #expect(
-            node.answer(.compare(digest: 0, rules: [0, 0]), in: .v2) != .same(isComplete: false))
+        #expect(node.answer(question) != .same(isComplete: false))
     }
 
     @Test func `of two splits on both sides of a partition the later holds, and whole`() {
         let cluster = TestCluster()
-        cluster.current = ["d1", "d2"]
         let (one, other) = (cluster.start("d1", seeds: ["d2"]), cluster.start("d2", seeds: ["d1"]))
         for version in ["1", "2", "3"] { one.deploy(version, count: 1) }
         cluster.wait(3 * TimeSpan.second)

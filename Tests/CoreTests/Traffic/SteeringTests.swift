@@ -139,7 +139,6 @@ struct SteeringTests {
 
     private func startPair() -> (cluster: TestCluster, one: TestNode, other: TestNode) {
         let cluster = TestCluster()
-        cluster.current = ["d1", "d2"]
         let (one, other) = (cluster.start("d1", seeds: ["d2"]), cluster.start("d2", seeds: ["d1"]))
         one.fill(["x": 1, "y": 1])
         cluster.wait(3 * TimeSpan.second)
@@ -161,23 +160,31 @@ struct SteeringTests {
         #expect(agree([one, other]))
     }
 
-    @Test func `a node that starts empty learns the traffic rules, and an older node is named`() {
+    @Test func `a node that starts empty learns the traffic rules`() {
         let (cluster, one, _) = startPair()
-        cluster.withoutIndirectChecks = ["d2"]
-        cluster.wait(11 * TimeSpan.second)
-        let id = one.steering(.zone("x"), .forAnHour)
+        _ = one.steering(.zone("x"), .forAnHour)
         cluster.wait(TimeSpan.second)
-        let report = one.take(id)?.trafficReport
-        #expect(report?.unable == ["d2"] && report?.told == ["d1"] && report?.untold == [])
-        cluster.withoutIndirectChecks = []
         cluster.kill("d2")
         #expect(cluster.start("d2", seeds: ["d1"]).hostsInTraffic() == ["y0"])
     }
 
-    @Test func `a peer that sends no digest of traffic rules finds no difference in them`() {
+    @Test func `a bilibili node is named as unable to follow a schedule`() {
+        let cluster = TestCluster()
+        _ = cluster.record("go", isBilibili: true)
+        let node = cluster.start("d1", seeds: ["go"])
+        node.fill(["x": 1, "y": 1])
+        cluster.wait(11 * TimeSpan.second)
+        let id = node.steering(.shares(from: "x"), .shares(["y": 1]))
+        cluster.wait(TimeSpan.second)
+        let report = node.take(id)?.trafficReport
+        #expect(report?.unable == ["go"] && report?.told == ["d1"] && report?.untold == [])
+    }
+
+    @Test func `a comparison finds a difference in an evacuation`() {
+        let question = Exchange.compare(digest: 0, rules: [0, 0])
+        #expect(node.answer(question) == .same(isComplete: false))
         node.steer(.zone("x"), .forAnHour, isForced: true)
-        #expect(node.answer(.compare(digest: 0), in: .v2) == .same(isComplete: false))
-        #expect(node.answer(.compare(digest: 0, rules: [0]), in: .v2) != .same(isComplete: false))
+        #expect(node.answer(question) != .same(isComplete: false))
     }
 
     @Test func `an author with its share takes over no rule, and any other may end one`() {

@@ -123,7 +123,6 @@ struct WarmUpTests {
 
     @Test func `all nodes take the same steps, also one that starts in between`() {
         let cluster = TestCluster()
-        cluster.current = ["d1", "d2"]
         let one = cluster.start("d1", seeds: ["d2"])
         var other = cluster.start("d2", seeds: ["d1"])
         one.deploy("1", count: 4)

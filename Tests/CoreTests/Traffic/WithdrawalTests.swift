@@ -16,7 +16,6 @@ struct WithdrawalTests {
 
     @Test(.slow, arguments: Way.allCases, [120, 20, -20] as [Int64])
     func `a start with a wrong clock does not move the end`(way: Way, minutes: Int64) throws {
-        cluster.current = ["d1", "d2"]
         let first = cluster.start("d1", seeds: ["d2"]) { $0.hasStore = true }
         let peer = cluster.start("d2", seeds: ["d1"])
         for (host, zone) in [("x0", "x"), ("y0", "y")] {
@@ -38,7 +37,6 @@ struct WithdrawalTests {
     }
 
     @Test func `an estimate that is passed on corrects nobody`() {
-        cluster.current = ["d1", "d2", "d3"]
         var rule = Record(
             key: OperatorRule.Subject.zone("x").key, version: 1, kind: .rule(.forAnHour))
         rule.isAgeEstimated = true

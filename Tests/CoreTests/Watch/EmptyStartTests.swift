@@ -250,6 +250,7 @@ import Testing
         let call = try #require(node.takeCalls().first)
         let reply = PeerReply(node: NodeID(2), outcome: .answered(.same(isComplete: isComplete)))
         node.send { _, _ in .peerReplied(call.id, reply) }
+        _ = node.takeCalls(answeringChecksAs: NodeID(2))
         #expect(node.fetch()?.code == (isComplete ? -404 : -500))
     }
 

@@ -70,7 +70,7 @@ extension SideBySideTests {
                     Attempt(body: "env=dev&seconds=60&\($0)")
                 }
             case "evacuate": return [Attempt(body: "zone=sh001&seconds=60&reason=x")]
-            case "exchange": return [Attempt(body: "\u{1}\u{2}12345678")]
+            case "exchange": return [Attempt(body: "\u{2}\u{12}\u{9}\u{9}12345678")]
             case "envoy/endpoints": return [Attempt(body: #"{"resource_names":["pay.api"]}"#)]
             case "eureka/register":
                 return [Attempt(body: instance(of: "PAY.API"))]

@@ -91,19 +91,5 @@ extension SideBySideTests {
             #expect(try eventually { try node.probes("refused") > 0 })
             #expect(try eventually { try node.probes("open") == (isAllowed ? 1 : 0) })
         }
-
-        @Test func `a store with the events of a crash can go back to release 1.0`() throws {
-            let folder = try TemporaryFolder()
-            var node = try NodeProcess(flags: ["--store", folder.path])
-            try ProviderProcess("a", at: node).kill()
-            #expect(try eventually { try node.upHosts == [] })
-            #expect(node.stop() == .exited(0))
-            #expect(
-                try Command.run(["downgrade-store", "--store", folder.path]).code == 0)
-            node = try NodeProcess(flags: ["--store", folder.path])
-            let events = try node.get("/discovery/why?env=dev&appid=demo.app").json["data"][
-                "events"]
-            #expect(try events.list.map { try $0["kind"].string } == ["registered"])
-        }
     }
 }

@@ -83,45 +83,5 @@ extension SideBySideTests {
             #expect(
                 try Data(contentsOf: folder.url.appending(path: "registry.format1.db")) == before)
         }
-
-        @Test func `downgrade-store writes the bytes that the earlier release wrote`() throws {
-            func rows() throws -> [[UInt8]] {
-                let query = try Database(reading: folder.path(of: "registry.db")).prepare(
-                    """
-                    SELECT CAST(key || ifnull(heard, '') || record AS BLOB) FROM records
-                    UNION ALL SELECT event FROM events
-                    UNION ALL SELECT CAST(time || missing AS BLOB) FROM last_write
-                    UNION ALL SELECT CAST(user_version AS BLOB) FROM pragma_user_version
-                    """)
-                var rows: [[UInt8]] = []
-                while try query.step() { rows.append(query.bytes(at: 0)) }
-                return rows
-            }
-            try install(.v1)
-            let before = try rows()
-            _ = try Store(folder: folder.path) { _ in }.load()
-            #expect(try rows() != before)
-            let first = try Command.run(["downgrade-store", "--store", folder.path])
-            #expect(
-                first.lines == [
-                    "rewritten for release 1.0: 6 instances, 2 drains, 2 tombstones, 14 events",
-                    "the former store is \(folder.path)/registry.format2.db",
-                ])
-            #expect(try rows() == before && before.count == 27)
-            let second = try Command.run(["downgrade-store", "--store", folder.path])
-            #expect(second.code == 0 && second.output.contains("as it is"))
-        }
-
-        @Test func `downgrade-store warns of what the earlier release loses`() throws {
-            let node = try NodeProcess("[store]\nfolder = \"\(folder.path)\"")
-            let permanent = [("metadata", #"{"discovery.lease":"permanent"}"#)]
-            #expect(try node.register("a", permanent).code == 0 && node.register("b").code == 0)
-            let order = ["evacuate", "--machine", "b", "--for", "1h", "--reason", "test"]
-            #expect(try FinishedCommand(order, ["DISCOVERY_NODES": node.clientAddress]).code == 0)
-            #expect(node.stop() == .exited(0))
-            let ended = try FinishedCommand(["downgrade-store", "--store", folder.path])
-            #expect(ended.code == 0 && ended.errors.contains("permanent instances: 1"))
-            #expect(ended.errors.contains("left out: 1") && !ended.output.contains("orders"))
-        }
     }
 }

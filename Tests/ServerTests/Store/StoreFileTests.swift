@@ -33,8 +33,40 @@ import Testing
 
     private func create(_ format: StoreFormat, _ stored: Transaction, then sql: String = "") throws
     {
-        try StoreFile.create(file, Contents(stored: stored), in: format)
+        switch format {
+        case .v1: try Database(writing: file).run(format1(stored))
+        case .v2: try StoreFile.create(file, Contents(stored: stored))
+        }
         try Database(writing: file).run(sql)
+    }
+
+    /// The SQL that makes a file of format 1 with the instances of `transaction`.
+    private func format1(_ stored: Transaction) throws -> String {
+        func bigEndian(_ number: some FixedWidthInteger) -> [UInt8] {
+            stride(from: number.bitWidth - 8, through: 0, by: -8).map {
+                UInt8(truncatingIfNeeded: number >> $0)
+            }
+        }
+        func blob(_ bytes: [UInt8]) -> String {
+            "x'\(bytes.map { String(Int($0) + 256, radix: 16).dropFirst() }.joined())'"
+        }
+        let rows = try stored.rows.map { row in
+            let content = try #require(row.record?.state).content.packed
+            let (zero, one) = (bigEndian(0 as Int64), bigEndian(1 as Int64))
+            // The version, the age, no origin, status 1, and the times of the instance.
+            let fields = [one, zero, [0, 1], one, one, bigEndian(UInt32(content.count))]
+            let record: [UInt8] = [1] + row.key.packed + fields.joined() + content
+            let checksum = bigEndian(ByteHash.common.wide(record.span))
+            return "(\(blob(row.key.packed)), NULL, \(blob(checksum + record)))"
+        }
+        return """
+            CREATE TABLE records (key BLOB PRIMARY KEY, heard INTEGER, record BLOB NOT NULL);
+            CREATE TABLE events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
+            CREATE TABLE last_write (id INTEGER PRIMARY KEY, time INTEGER, missing INTEGER);
+            INSERT INTO records VALUES \(rows.joined(separator: ", "));
+            INSERT INTO last_write VALUES (1, 5, 0);
+            PRAGMA user_version = 1
+            """
     }
 
     private func column(_ sql: String) throws -> [[UInt8]] {
@@ -123,7 +155,7 @@ import Testing
         #expect(try column("SELECT record FROM records") == [[0x0B, 0xAD, 0xF0, 0x0D]])
         #expect(
             try column("SELECT later FROM records UNION ALL SELECT * FROM later") == [[0x31], [7]])
-        #expect(try Backup.downgrade(folder.path)?.unreadableCount == 1)
+        #expect(try Backup.restore(file, into: folder.path).unreadableCount == 1)
         #expect(try column("SELECT bytes FROM unreadable") == [[0x0B, 0xAD, 0xF0, 0x0D]])
     }
 
@@ -169,9 +201,11 @@ import Testing
     /// A file and its log cannot be renamed in one step, and a crash between the two loses the log.
     @Test func `a file makes room only with its log written into it`() throws {
         try leaveLog()
-        #expect(try Backup.downgrade(folder.path)?.stored?.rows.count == 3)
-        #expect(try names == ["lock", "registry.db", "registry.format2.db"])
-        let kept = try StoreFile.read(folder.path(of: "registry.format2.db"))
+        let backup = try TemporaryFolder()
+        try Backup.write(try transaction(1), to: backup.path(of: "backup.db"))
+        _ = try Backup.restore(backup.path(of: "backup.db"), into: folder.path)
+        #expect(try names == ["lock", "registry.db", "registry.replaced.db"])
+        let kept = try StoreFile.read(folder.path(of: "registry.replaced.db"))
         #expect(kept.contents.stored?.rows.count == 3)
     }
 
@@ -212,8 +246,7 @@ import Testing
         if moment == "writing" {
             try folder.write("registry.new.db.part", "half")
         } else {
-            try StoreFile.create(
-                folder.path(of: "registry.new.db"), Contents(stored: stored), in: .v2)
+            try StoreFile.create(folder.path(of: "registry.new.db"), Contents(stored: stored))
         }
         if moment == "renamed" {
             try Files.rename(file, to: folder.path(of: "registry.format1.db"))

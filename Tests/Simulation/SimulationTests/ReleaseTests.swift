@@ -19,8 +19,7 @@ import Testing
         }
     }
 
-    @Test(
-        arguments: [[.earlier, .present], [.present, .earlier], [.present, .later]] as [[Release]])
+    @Test(arguments: [[.present, .later], [.later, .present]] as [[Release]])
     func `nodes change release one by one, and anti-entropy comes to rest half way`(
         releases: [Release]
     ) {

@@ -28,14 +28,13 @@ import Testing
         }
     }
 
-    @Test(arguments: ExchangeVersion.allCases)
-    func `every part of an exchange is refused`(version: ExchangeVersion) {
+    @Test func `every part of an exchange is refused`() {
         FuzzTests.tellSeed()
         var values = RandomValues(seed: FuzzTests.seed)
         for _ in 0..<20 {
-            let question = ExchangeTests.written(values.exchange(), in: version)
+            let question = ExchangeTests.written(values.exchange())
             for count in 0..<question.count { #expect(exchange(Array(question[..<count])) == nil) }
-            let answer = ExchangeTests.written(values.reply(), in: version)
+            let answer = ExchangeTests.written(values.reply())
             for count in 0..<answer.count { #expect(reply(Array(answer[..<count])) == nil) }
         }
     }
@@ -65,10 +64,7 @@ import Testing
         }
     }
 
-    /// In version 1, writers also leave out the kinds of event that 1.0 refuses.
-    private static func written(_ reply: ExchangeReply, in version: ExchangeVersion)
-        -> ExchangeReply
-    {
+    private static func written(_ reply: ExchangeReply) -> ExchangeReply {
         switch reply {
         case .entries(var differences):
             differences.skipped = 0
@@ -80,31 +76,25 @@ import Testing
             changes.backlogZones.removeAll(where: \.isEmpty)
             if changes.lineage.formerName == "" { changes.lineage.formerName = nil }
             return .changes(changes)
-        case .events(let events) where version == .v1:
-            return .events(events.filter(\.kind.isInVersion1))
         default: return reply
         }
     }
 
-    @Test(arguments: ExchangeVersion.allCases)
-    func `no exchange traps, and what is accepted is sound`(version: ExchangeVersion) throws {
+    @Test func `no exchange traps, and what is accepted is sound`() {
         var accepted = 0
-        // A mutation can change the version, so each message is written back in its own.
-        try Self.fuzz { values in
-            let question = mutated(ExchangeTests.written(values.exchange(), in: version), &values)
+        Self.fuzz { values in
+            let question = mutated(ExchangeTests.written(values.exchange()), &values)
             if let read = exchange(question).map(Self.written) {
-                let version = try ExchangeReader.version(of: question.span)
                 accepted += 1
                 FuzzTests().check(read)
-                #expect(exchange(ExchangeTests.written(read, in: version)) == read)
+                #expect(exchange(ExchangeTests.written(read)) == read)
             }
-            let answer = mutated(ExchangeTests.written(values.reply(), in: version), &values)
+            let answer = mutated(ExchangeTests.written(values.reply()), &values)
             if let parsed = reply(answer) {
-                let version = try ExchangeReader.version(of: answer.span)
-                let read = Self.written(parsed, in: version)
+                let read = Self.written(parsed)
                 accepted += 1
                 FuzzTests().check(read)
-                #expect(reply(ExchangeTests.written(read, in: version)) == read)
+                #expect(reply(ExchangeTests.written(read)) == read)
             }
             _ = (exchange(answer), reply(question))
         }

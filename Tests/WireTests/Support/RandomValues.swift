@@ -170,7 +170,7 @@ struct RandomValues {
 
     private mutating func event() -> Event {
         Event(
-            kind: Event.Kind.allCases.filter(\.isInVersion1).randomElement(using: &random)
+            kind: Event.Kind.allCases.randomElement(using: &random)
                 ?? .changed,
             key: key().instance,
             version: version(), time: time(), origin: chance(50) ? [] : name(),

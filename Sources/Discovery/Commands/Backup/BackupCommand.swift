@@ -104,14 +104,13 @@ struct BackupCommand: ClientCommand {
 }
 
 extension Transaction {
-    var trafficRuleCount: Int { rows.count { $0.record?.trafficRule?.isEnd == false } }
-
     private var tally: [(count: Int, kind: String)] {
         let tombstones = rows.count { $0.record?.kind == .cancelled || $0.record?.kind == .evicted }
         return [
             (rows.count { $0.record?.state != nil }, "instance"),
             (rows.count { $0.record?.drain?.isEnd == false }, "drain"),
-            (trafficRuleCount, "traffic rule"), (tombstones, "tombstone"), (events.count, "event"),
+            (rows.count { $0.record?.trafficRule?.isEnd == false }, "traffic rule"),
+            (tombstones, "tombstone"), (events.count, "event"),
         ]
     }
 

@@ -37,12 +37,20 @@ struct RestoreCommand: ClientCommand {
         let outcome: Backup.Outcome
         let isNew = !Backup.exists(store)
         do { outcome = try Backup.restore(file, into: store) } catch { throw .broken("\(error)") }
-        var notes = isNew ? ["\(store) is new: the user of the node has to own it"] : []
+        var notes = outcome.kept.map { ["the former store is \(store)/\($0)"] } ?? []
+        if outcome.unreadableCount > 0 {
+            notes.append(
+                "\(outcome.unreadableCount) rows are damaged or of a later release, "
+                    + "and kept in the table unreadable")
+        }
+        if isNew { notes.append("\(store) is new: the user of the node has to own it") }
         if let time = outcome.stored?.time, Clocks.now.wall - time > Transaction.awayMax {
             notes.append(
                 "the backup is older than ten minutes, so the node will leave out its instances, "
                     + "except permanent ones")
         }
-        try outcome.show("restored", in: store, notes: notes, format)
+        let stored = outcome.stored ?? Transaction(time: .epoch)
+        if format.json { return try format.show(stored.counts.adding(["notes": .texts(notes)])) }
+        for line in ["restored: \(stored.summary)"] + notes { try CommandOutput.write(line: line) }
     }
 }

@@ -36,30 +36,18 @@ extension Cluster {
         return waiting
     }
 
-    /// A traffic rule goes to every node, because a relay of an earlier release would drop it. A
-    /// drain goes to the nodes of this zone and to one relay in each other zone, so its response
-    /// waits only for these.
+    /// A traffic rule goes to every node of this project, so its response tells which nodes follow
+    /// it. A drain goes to the nodes of this zone and to one relay in each other zone, so its
+    /// response waits only for these.
     private func recipients(of key: InstanceKey) -> [Int] {
         guard key.isTrafficRule else { return peers.indices.filter { peers[$0].target != nil } }
-        return others.filter { peers[$0].isMember && !peers[$0].lacks(Capabilities(keeping: key)) }
+        return others.filter { peers[$0].isMember && !peers[$0].isBilibili }
     }
 
-    private func members(lacking needed: Capabilities) -> [Peer] {
-        otherPeers.filter { $0.isMember && $0.lacks(needed) }
-    }
-
-    /// Whether such a node of an earlier release runs. At bilibili nodes it brings back the
-    /// instances that a rule which it does not know keeps out.
-    func hasRelease(lacking needed: Capabilities) -> Bool {
-        members(lacking: needed).contains { $0.isReachable && !$0.gaps.contains(.exchange) }
-    }
-
-    /// bilibili nodes are told of an evacuation instance by instance, but an earlier release undoes
-    /// that.
+    /// bilibili nodes know no traffic rules, but are told of an evacuation instance by instance.
     func addresses(unableToFollow subject: OperatorRule.Subject) -> [String] {
-        let lacking = members(lacking: Capabilities(keeping: subject.key))
-        let areBilibili = lacking.allSatisfy { $0.gaps.contains(.exchange) }
-        return areBilibili && subject.evacuatedZone != nil ? [] : lacking.map(\.address)
+        guard subject.evacuatedZone == nil else { return [] }
+        return otherPeers.filter { $0.isMember && $0.isBilibili }.map(\.address)
     }
 
     /// Counts an acknowledgement for each number: a peer has the write, or is not waited for any
@@ -100,9 +88,7 @@ extension Cluster {
         var report = report
         let rejecting = report.untold
         (report.told, report.untold) = ([address], [])
-        for peer in otherPeers
-        where peer.isMember
-            && !(report is TrafficReport && peer.lacks(Capabilities(keeping: report.keys[0])))
+        for peer in otherPeers where peer.isMember && !(report is TrafficReport && peer.isBilibili)
         {
             // The relay of another zone passes a drain on at once.
             let isPassedOn = report.keys[0].isDrain && peer.zone != zone

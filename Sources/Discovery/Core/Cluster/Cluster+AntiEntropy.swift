@@ -37,10 +37,10 @@ extension Cluster {
     /// node: the usual paths may be broken then. Where a comparison is costly, an unreachable peer
     /// is probed first.
     private func needsComparison(_ peer: Int, _ records: RecordSource, at now: Instant) -> Bool {
-        // A node of an earlier release would take the records of an unconfirmed store.
+        // The peer must judge an unconfirmed store before it gets any record of it.
         if lineage.unconfirmed != nil, !peers[peer].hasToldLineage { return false }
         if startupSync.isRunning { return true }
-        if peers[peer].hasFailedCall, isDistant(peer) || peers[peer].gaps.contains(.exchange) {
+        if peers[peer].hasFailedCall, isDistant(peer) || peers[peer].isBilibili {
             return false
         }
         if peers[peer].target != nil || peers[peer].pacing.isTransferring(at: now) { return true }
@@ -95,7 +95,7 @@ extension Cluster {
     {
         peers[peer].statistics.comparisons += 1
         // Where most buckets differ, groups would only add a round trip.
-        let isGrouped = peers[peer].capabilities.contains(.summary) && !startupSync.isRunning
+        let isGrouped = peers[peer].hasProtocol && !startupSync.isRunning
         let groups = isGrouped ? DigestGroups(digests: records.observationTotals) : nil
         return compare(groups, with: peer, records, in: &step)
     }
@@ -103,9 +103,9 @@ extension Cluster {
     private mutating func compare(
         _ groups: DigestGroups?, with peer: Int, _ records: RecordSource, in step: inout Step
     ) -> SyncRequest {
-        let digest = records.digest(in: peers[peer].version)
-        let rules = RuleTable.comparedRanges.map(records.registry.traffic.rules.digest(of:))
-        let flight = call(peer, .compare(digest: digest, rules: rules, groups: groups), in: &step)
+        let question = Exchange.compare(
+            digest: records.digest, rules: records.ruleDigests, groups: groups)
+        let flight = call(peer, question, in: &step)
         let isSecond = groups?.selection ?? 0 != 0
         return SyncRequest(flight: flight, kind: isSecond ? .buckets : .digests)
     }
@@ -120,8 +120,7 @@ extension Cluster {
     /// long.
     mutating func pingCheckers(idleFor interval: TimeSpan, in step: inout Step) {
         let now = step.now
-        for peer in peers.indices
-        where peers[peer].isReachable && !peers[peer].gaps.contains(.health) {
+        for peer in peers.indices where peers[peer].checksIndirectly {
             guard peers[peer].sync == nil, peers[peer].round == nil,
                 now - (peers[peer].lastAnswered ?? now) >= interval
                     || now - (peers[peer].linkReport?.time ?? .longAgo) >= 3 * interval

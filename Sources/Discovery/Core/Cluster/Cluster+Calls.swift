@@ -33,7 +33,7 @@ extension Cluster {
         var call = PeerCall(
             id: nextCall(), address: peers[peer].address, exchange: exchange,
             timeout: peers[peer].link.patience(settings) + extraTime)
-        call.isCompressed = isCompact(peer)
+        call.isCompressed = isDistant(peer)
         step.effects.append(.call(call))
         return PeerLink.Flight(call: call.id, sent: step.now)
     }
@@ -109,7 +109,7 @@ extension Cluster {
         case .refused(let reason) where reply.node != id && peers[peer].hasNoContent(call):
             giveUp(reason, as: .notUnderstood)
         case .notAdmitted, .refused, .answered:
-            takeVersion(of: reply, by: peer, registry, in: &step)
+            takeLinkReport(of: reply, by: peer, registry, in: &step)
             let wasSteady = peers[peer].link.isSteady
             contact.transition = peers[peer].answered(as: reply.node, own: id, at: step.now)
             if peers[peer].link.isSteady != wasSteady { chooseTargets(registry, in: &step) }
@@ -134,35 +134,25 @@ extension Cluster {
         }
     }
 
-    private mutating func takeVersion(
+    private mutating func takeLinkReport(
         of reply: PeerReply, by peer: Int, _ registry: Registry, in step: inout Step
     ) {
-        guard case .answered = reply.outcome else { return }
-        func fitness() -> (ExchangeVersion, Capabilities, [String], Bool) {
-            let linkReport = peers[peer].linkReport
-            return (
-                peers[peer].version, peers[peer].capabilities, linkReport?.unsteady ?? [],
-                linkReport?.isStuttering == true
-            )
-        }
-        let before = fitness()
+        guard case .answered(let answer) = reply.outcome else { return }
         // A bilibili node may have taken the place of another node. The transition that follows
         // chooses the targets anew.
-        guard reply.node != nil else { return peers[peer].forgetRelease() }
-        peers[peer].capabilities = reply.version == .v1 ? [] : reply.capabilities
-        if case .answered(.changes(let changes)) = reply.outcome {
-            peers[peer].linkReport = Peer.LinkReport(
-                time: step.now, cannotReachThisNode: changes.missed.contains(address),
-                unreachableZones: changes.unreachableZones, unsteady: changes.unsteady,
-                isStuttering: changes.isStuttering, backlogZones: changes.backlogZones,
-                lacksHistory: changes.lineage.lacksHistory)
+        guard reply.node != nil else { return peers[peer].linkReport = nil }
+        guard case .changes(let changes) = answer else { return }
+        let before = peers[peer].linkReport
+        peers[peer].linkReport = Peer.LinkReport(
+            time: step.now, cannotReachThisNode: changes.missed.contains(address),
+            unreachableZones: changes.unreachableZones, unsteady: changes.unsteady,
+            isStuttering: changes.isStuttering, backlogZones: changes.backlogZones,
+            lacksHistory: changes.lineage.lacksHistory)
+        if changes.unsteady != before?.unsteady ?? []
+            || changes.isStuttering != before?.isStuttering ?? false
+        {
+            chooseTargets(registry, in: &step)
         }
-        if reply.version.rawValue < peers[peer].version.rawValue {
-            let address = peers[peer].address
-            step.log(.earlierVersion(address, reply.version), throttledAs: "version of \(address)")
-        }
-        peers[peer].version = reply.version
-        if before != fitness() { chooseTargets(registry, in: &step) }
     }
 
     /// Ends the batch or the request that the peer has responded to.
@@ -206,11 +196,6 @@ extension Cluster {
     ) -> Response? {
         if let reason = batch.rejection {
             drop(batch, at: peer, reason, registry, in: &step)
-        } else if !batch.changes.isSameZone, !isCompact(peer),
-            batch.changes.renewals.contains(where: { $0.digest != nil })
-        {
-            // An earlier release has taken the peer's place, and has skipped the digests.
-            requeue(batch, of: peer, registry, in: &step)
         } else if case .answered(.changes(let reply)) = outcome {
             noteDelivery(of: batch.size, by: batch.flight, to: peer, at: step.now)
             finish(batch, at: peer, reply, registry, in: &step)

@@ -44,7 +44,7 @@ extension Cluster {
             }
             take(digests, observed: observed, isComplete: isComplete)
         // The peer is overloaded. A starting node asks again until its deadline.
-        case (_, .later) where !peers[peer].gaps.contains(.exchange): resumeStartupSync(at: now)
+        case (_, .later) where !peers[peer].isBilibili: resumeStartupSync(at: now)
         // A peer that cannot respond now, or a bilibili node between two fetches.
         default: stopWaiting(for: peer, at: now)
         }

@@ -26,9 +26,7 @@ extension Cluster {
 
     /// Whether another node of this zone takes over when this one says that it stutters.
     var hasSubstitute: Bool {
-        let able = peers.filter { $0.isReachable && $0.gaps.isEmpty }
-        return able.allSatisfy { $0.capabilities.contains(.compact) }
-            && able.contains { $0.zone == zone && $0.linkReport?.isStuttering == false }
+        peers.contains { $0.isReachable && $0.zone == zone && $0.linkReport?.isStuttering == false }
     }
 
     /// Adds what the peers need to know of this node's links.
@@ -49,12 +47,10 @@ extension Cluster {
         nodes.isAlone = peers.allSatisfy { $0.state == .thisNode }
         if let own {
             nodes.members.append(
-                .init(
-                    id: id, zone: ownZone, address: address, checksIndirectly: true,
-                    callsThisNode: true,
-                    steadiness: own))
+                .init(id: id, zone: ownZone, address: address, callsThisNode: true, steadiness: own)
+            )
         }
-        let able = otherPeers.filter { !$0.gaps.contains(.health) }
+        let able = otherPeers.filter { !$0.isBilibili }
         // Nodes that return together stay together. Otherwise the first to settle would push the
         // others out for a moment, and each such change starts the wait for time-outs anew.
         func isSpare(_ peer: Peer) -> Bool {
@@ -73,9 +69,7 @@ extension Cluster {
             nodes.members.append(
                 .init(
                     id: id, zone: zone, address: peer.address,
-                    checksIndirectly: peer.checksIndirectly,
                     callsThisNode: !peer.cannotReachThisNode, steadiness: steadiness(of: peer),
-                    hasZoneResultLog: peer.capabilities.contains(.summary),
                     unreachableZones: peer.linkReport?.unreachableZones.map(Roster.zone) ?? []))
         }
         return nodes

@@ -40,15 +40,9 @@ extension Cluster {
         }
         let present = members.first { peers[$0].target != nil }
         let reachable = members.filter { peers[$0].isReachable }
-        // Nodes with more capabilities come first, because an older node drops what it cannot read.
-        let tiers =
-            [Capabilities.shaping, .traffic].map { needed in
-                reachable.filter { peers[$0].capabilities.contains(needed) }
-            }
-            + [Gaps.health, .exchange].map { gap in
-                reachable.filter { !peers[$0].gaps.contains(gap) }
-            }
-        let able = tiers.first { !$0.isEmpty } ?? reachable
+        // A bilibili node would drop what it does not know, such as drains and reports.
+        let withProtocol = reachable.filter { peers[$0].hasProtocol }
+        let able = withProtocol.isEmpty ? reachable : withProtocol
         let candidates = steadiestRelays(among: able, to: reachable)
         if let present, candidates.isEmpty || candidates.contains(present) { return present }
         return candidates.min { tieBreak($0) < tieBreak($1) }

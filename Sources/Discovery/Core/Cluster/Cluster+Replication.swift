@@ -29,7 +29,7 @@ extension Cluster {
     ) {
         for peer in peers.indices where peers[peer].receivesWrites(from: sender) {
             var delay = settings.renewalDelay
-            if peers[peer].target == .relay, peers[peer].capabilities.contains(.compact) {
+            if peers[peer].target == .relay, peers[peer].hasProtocol {
                 delay = max(delay, min(slack / 10, 10 * delay))
             }
             peers[peer].renewals.append(slot, as: kind, within: delay, at: now)
@@ -46,14 +46,14 @@ extension Cluster {
         }
     }
 
-    mutating func replicate(_ key: InstanceKey, toPeersLacking gap: Gaps, at now: Instant) {
-        for peer in targets(lacking: gap) {
+    mutating func replicateToBilibili(_ key: InstanceKey, at now: Instant) {
+        for peer in bilibiliTargets {
             peers[peer].outbox.append(key, as: .withdrawal, since: now)
         }
     }
 
-    mutating func replicateRenewals(of slots: [Slot], toPeersLacking gap: Gaps, at now: Instant) {
-        for peer in targets(lacking: gap) {
+    mutating func renewAtBilibili(_ slots: [Slot], at now: Instant) {
+        for peer in bilibiliTargets {
             for slot in slots { queue(slot, as: .heartbeat, for: peer, at: now) }
         }
     }
@@ -62,8 +62,8 @@ extension Cluster {
         peers[peer].renewals.append(slot, as: kind, within: settings.renewalDelay, at: now)
     }
 
-    private func targets(lacking gap: Gaps) -> [Int] {
-        peers.indices.filter { peers[$0].target != nil && peers[$0].gaps.contains(gap) }
+    private var bilibiliTargets: [Int] {
+        peers.indices.filter { peers[$0].target != nil && peers[$0].isBilibili }
     }
 
     mutating func resend(_ key: InstanceKey, to peer: PeerIndex, at now: Instant) {
@@ -101,12 +101,12 @@ extension Cluster {
     mutating func sendBatch(to index: PeerIndex, _ records: RecordSource, in step: inout Step) {
         let peer = index.index
         let isExpress = peers[peer].needsExpress(settings, from: zone)
-        // A peer without health checks makes the nodes project, and their digests then differ.
+        // A bilibili node makes the nodes project, and their digests then differ.
         var builder = BatchBuilder(
             batch: InFlightBatch(
                 changes: Changes(isSameZone: peers[peer].zone == zone), isExpress: isExpress),
             settings: settings, bytesMax: peers[peer].link.batchBytes(settings),
-            usesDigests: isCompact(peer) && gaps.isEmpty, overdueAfter: overdueAfter,
+            usesDigests: isDistant(peer) && !hasBilibiliPeer, overdueAfter: overdueAfter,
             now: step.now)
         builder.fill(from: &peers[peer], records)
         var batch = builder.batch

@@ -48,8 +48,7 @@ extension Cluster {
             report.isConfigured = peer.isConfigured
             report.statistics = peer.statistics
             report.age = peer.lastAnswered.map { max(.zero, now - $0) }
-            report.kind = PeerReport.Kind(peer.node, peer.gaps)
-            report.version = peer.node == nil ? nil : peer.version
+            report.kind = peer.isBilibili ? .bilibili : peer.hasProtocol ? .own : .unknown
             (report.roundTrip, report.clockOffset) = (peer.link.roundTrip, peer.clockOffset)
             report.isSteady = peer.isReachable && steadiness(of: peer) == .steady
             let underWay = peer.batches.flatMap(\.writes)

@@ -4,8 +4,7 @@ extension Cluster {
     /// Whether comparisons with the peer find the observations that differ. After a failure a
     /// comparison may have to wait, so the peer is sent all of them.
     func comparesObservations(with peer: Int) -> Bool {
-        peers[peer].capabilities.contains(.summary) && peers[peer].link.isSteady
-            && !startupSync.isRunning
+        peers[peer].hasProtocol && peers[peer].link.isSteady && !startupSync.isRunning
     }
 
     /// Whether queries about all overdue instances would cost more than a comparison.
@@ -21,7 +20,7 @@ extension Cluster {
         if records.leases.lateCount > 0, !(isFound && isCompared && hasManyOverdue(records)) {
             peers[peer].resends.add(buckets: ObservationKind.overdue.buckets)
         }
-        guard peers[peer].target != nil, !peers[peer].gaps.contains(.health) else { return }
+        guard peers[peer].target != nil, !peers[peer].isBilibili else { return }
         if !isFound, !records.crashReports.isEmpty {
             peers[peer].resends.add(buckets: ObservationKind.crash.buckets)
         }
@@ -34,8 +33,7 @@ extension Cluster {
 
     /// Sends the record again, for what only nodes that make checks can use.
     mutating func replicateToCheckers(_ slot: Slot, at now: Instant) {
-        for peer in peers.indices
-        where peers[peer].target != nil && peers[peer].capabilities.contains(.indirectChecks) {
+        for peer in peers.indices where peers[peer].target != nil && peers[peer].hasProtocol {
             peers[peer].resends.records.append(slot, since: now)
         }
     }

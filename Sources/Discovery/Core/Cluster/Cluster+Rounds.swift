@@ -194,7 +194,7 @@ extension Cluster {
         if !round.isCutShort { peers[peer].pacing.noteRoundFinished() }
         // No relay has passed these records on, so the rest of this zone may lack them too.
         if round.learned > 0, peers[peer].zone != zone {
-            for other in peers.indices where peers[other].isAwaited && peers[other].gaps.isEmpty {
+            for other in peers.indices where peers[other].isAwaited && !peers[other].isBilibili {
                 peers[other].syncSoon(at: now)
             }
         }

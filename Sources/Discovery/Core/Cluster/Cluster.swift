@@ -85,12 +85,12 @@ struct Cluster {
     var peerCount: Int { peers.count }
 
     func address(of peer: PeerIndex) -> String { peers[peer.index].address }
-    func gaps(of peer: PeerIndex) -> Gaps { peers[peer.index].gaps }
+    func isBilibili(_ peer: PeerIndex) -> Bool { peers[peer.index].isBilibili }
     func hasHistory(_ peer: PeerIndex) -> Bool {
         peers[peer.index].linkReport?.lacksHistory == false
     }
 
-    var reachesNodeOfThisProject: Bool { peers.contains { $0.isReachable && $0.node != nil } }
+    var reachesNodeOfThisProject: Bool { peers.contains { $0.isReachable && $0.hasProtocol } }
 
     /// How many other nodes have said whether they have history, and how many have not.
     var lineages: (told: Int, missing: Int) {
@@ -98,14 +98,7 @@ struct Cluster {
         return (told, others.count - told)
     }
 
-    /// Whether nodes of this project are reachable, and all run a release before 1.5.
-    var reachesOnlyEarlierReleases: Bool {
-        reachesNodeOfThisProject
-            && !peers.contains { $0.isReachable && $0.capabilities.contains(.summary) }
-    }
-
-    /// What any peer lacks.
-    var gaps: Gaps { peers.reduce([]) { $0.union($1.gaps) } }
+    var hasBilibiliPeer: Bool { peers.contains(where: \.isBilibili) }
 
     /// Whether another peer is used instead of this one, because both are the same node under two
     /// addresses. The reachable address is preferred, then the one that the node has announced.
@@ -123,11 +116,6 @@ struct Cluster {
     }
 
     func isDistant(_ peer: Int) -> Bool { peers[peer].isDistant(from: zone) }
-
-    /// Whether bytes are saved at the cost of CPU time.
-    func isCompact(_ peer: Int) -> Bool {
-        isDistant(peer) && peers[peer].capabilities.contains(.compact)
-    }
 
     /// One index for each other node.
     var others: [Int] { peers.indices.filter { peers[$0].state != .thisNode && !isAlias($0) } }
@@ -151,21 +139,8 @@ struct Cluster {
     /// The zones of all nodes, this one's first.
     var zones: [String] { [zone] + Set(peers.map(\.zone)).subtracting([zone]).sorted() }
 
-    /// Whether a peer takes the higher version, whatever register that rests on.
-    var hasPeersWithoutAmendments: Bool {
-        others.contains {
-            peers[$0].lastAnswered != nil && !peers[$0].capabilities.contains(.indirectChecks)
-        }
-    }
-
-    /// Whether a peer may be unable to read the newer kinds of checks, also a peer that has not
-    /// responded yet.
-    var needsCheckStandIns: Bool {
-        others.contains { !peers[$0].capabilities.contains(.indirectChecks) }
-    }
-
     /// False if every peer is known to be a bilibili node.
-    var mayHaveOwnPeer: Bool { others.contains { !peers[$0].gaps.contains(.exchange) } }
+    var mayHaveOwnPeer: Bool { others.contains { !peers[$0].isBilibili } }
 
     var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
 

@@ -49,9 +49,9 @@ extension Peer {
     }
 
     /// Whether the peer is in another zone, and may be sent several messages at once. Their order
-    /// matters only to bilibili nodes and to release 1.0.
+    /// matters only to bilibili nodes. Messages to such a peer save bytes at the cost of CPU time.
     @inline(__always)
     func isDistant(from zone: String) -> Bool {
-        target != .ownZone && version != .v1 && self.zone != zone
+        target != .ownZone && hasProtocol && self.zone != zone
     }
 }

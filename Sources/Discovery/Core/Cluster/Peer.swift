@@ -73,9 +73,6 @@ struct Peer {
     var target: Target?
     /// The process that responded last; nil for a peer without the replication protocol.
     private(set) var node: NodeID?
-    /// The protocol version of the last response. Means nothing without `node`.
-    var version = ExchangeVersion.v1
-    var capabilities: Capabilities = []
     /// Nil after a failed call, because what the peer has said before is outdated when it returns.
     var linkReport: LinkReport?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
@@ -134,19 +131,13 @@ struct Peer {
         }
     }
 
-    /// None while it is unknown what the peer is, as for one that has rejected every call.
-    var gaps: Gaps {
-        guard lastAnswered != nil, state != .thisNode, node != nil || !isRefusing else { return [] }
-        return .of(node, version)
-    }
+    /// Whether the last response came from a node of this project.
+    var hasProtocol: Bool { node != nil }
 
-    /// Whether the peer is reachable, and makes indirect checks.
-    var checksIndirectly: Bool { isReachable && capabilities.contains(.indirectChecks) }
+    /// False while it is unknown what the peer is, as for a peer that has rejected every call.
+    var isBilibili: Bool { lastAnswered != nil && node == nil && !isRefusing }
 
-    /// False while it is unknown what the peer is.
-    func lacks(_ capability: Capabilities) -> Bool {
-        lastAnswered != nil && !isRefusing && !capabilities.contains(capability)
-    }
+    var checksIndirectly: Bool { isReachable && hasProtocol }
 
     func awaits(_ call: UInt64) -> Bool {
         batches.contains { $0.flight.call == call } || sync?.flight.call == call
@@ -210,9 +201,6 @@ struct Peer {
         state = .refusing(objection)
         return isNews ? .refusing(objection) : nil
     }
-
-    /// Forgets all that only a node of this project says of itself.
-    mutating func forgetRelease() { (version, capabilities, linkReport) = (.v1, [], nil) }
 
     /// The peer closed a connection: it may be gone, so it is asked at once.
     mutating func hungUp(at now: Instant) {

@@ -1,21 +1,27 @@
-/// Projects conditions onto status and metadata, for bilibili nodes and nodes of release 1.0.
+/// Projects conditions onto status and metadata, for bilibili nodes.
 ///
 /// These take only newer versions, so each change of a projection *reissues* the instance: its
 /// version grows by 1. Every node does that by itself, and all arrive at the same version. A drain
-/// always reissues, and health only while there are legacy peers. Released nodes compare digests,
-/// so both rules must stay. An evacuation reissues once a bilibili node is known.
+/// always reissues, and health only while there are bilibili nodes. Nodes compare digests, so
+/// both rules must stay. An evacuation reissues once a bilibili node is known.
 ///
 /// A bilibili node is never shown an app without an instance that is up: its clients would ask for
 /// the empty list without a pause.
 ///
 /// An evacuated instance without heartbeats stays listed at a bilibili node that was unreachable in
-/// the evacuation's first two minutes. Beside a node of release 1.2, a dead instance may flap at a
-/// bilibili node: that release reports it as listed, and later releases as out of traffic.
+/// the evacuation's first two minutes.
 struct LegacyPeers {
-    /// The gaps of all peers at the last review.
-    private var gaps: Gaps = []
-    private var hasNewGaps = false
-    /// When the permanent instances are next renewed at legacy peers, which would evict them.
+    /// Which condition of an instance has changed.
+    enum Cause {
+        /// A drain or an evacuation.
+        case action
+        case health
+    }
+
+    /// Whether a peer was a bilibili node at the last review.
+    private var areKnown = false
+    private var haveComeOrGone = false
+    /// When the permanent instances are next renewed at bilibili nodes, which would evict them.
     private var nextRenewals = Instant.min
     /// Apps with critical instances and none that is up, while there are bilibili nodes.
     private var emptyApps: Set<AppIndex> = []
@@ -25,13 +31,9 @@ struct LegacyPeers {
     private var drainsShown: [InstanceKey: Bool] = [:]
     /// Overruled instances that are sent once more; see `noteOverruled`.
     private var repeats = DeadlineQueue<InstanceKey>()
-    /// Instances that a traffic rule keeps out, by the capability for that rule. They are overruled
-    /// once the last node of a release without that capability has gone. Never walked.
-    private var postponed: [Capabilities: Set<Slot>] = [:]
 
     @inline(__always)
     var nextDue: Instant? { repeats.nextDue }
-    var hasPostponed: Bool { !postponed.isEmpty }
     var hasEmptyApps: Bool { !emptyApps.isEmpty }
 
     // MARK: Projecting
@@ -69,33 +71,33 @@ struct LegacyPeers {
         return draft.projection == instance.projection
     }
 
-    /// Whether legacy peers are to be sent the instance as out, for its health.
+    /// Whether bilibili nodes are to be sent the instance as out, for its health. `hasPeer`, here
+    /// and below: whether a peer is a bilibili node.
     static func projectsOut(
-        _ draft: Instance.Draft, at slot: Slot, _ registry: borrowing Registry, _ gaps: Gaps
+        _ draft: Instance.Draft, at slot: Slot, _ registry: borrowing Registry, hasPeer: Bool
     ) -> Bool {
-        guard draft.conditions.health?.state == .critical, draft.spec.status == .up,
-            gaps.contains(.health)
-        else { return false }
-        return !gaps.contains(.exchange) || registry.upCount(beside: slot) > 0
+        draft.conditions.health?.state == .critical && draft.spec.status == .up
+            && hasPeer && registry.upCount(beside: slot) > 0
     }
 
-    static func isOutdated(_ slot: Slot, _ registry: borrowing Registry, _ gaps: Gaps) -> Bool {
+    static func isOutdated(_ slot: Slot, _ registry: borrowing Registry, hasPeer: Bool) -> Bool {
         let draft = registry[slot].draft
-        return draft.projection.isOut != projectsOut(draft, at: slot, registry, gaps)
+        return draft.projection.isOut != projectsOut(draft, at: slot, registry, hasPeer: hasPeer)
     }
 
-    /// Gives the draft the next version, and the projection that peers with this gap are to take.
+    /// Gives the draft the next version, and the projection that bilibili nodes are to take.
     mutating func reissue(
-        _ draft: inout Instance.Draft, for gap: Gaps, at slot: Slot, _ registry: borrowing Registry,
-        _ gaps: Gaps
+        _ draft: inout Instance.Draft, for cause: Cause, at slot: Slot,
+        _ registry: borrowing Registry,
+        hasPeer: Bool
     ) {
-        if gap == .exchange {
+        if cause == .action {
             draft.version = draft.version.next
             guard registry.traffic.rules.drain(of: draft.key) != nil else { return }
             drainsShown[draft.key] = registry.upCount(beside: slot) > 0
         } else {
-            draft.version = draft.version.advanced(by: gaps.contains(.health) ? 1 : 0)
-            draft.projection.isOut = Self.projectsOut(draft, at: slot, registry, gaps)
+            draft.version = draft.version.advanced(by: hasPeer ? 1 : 0)
+            draft.projection.isOut = Self.projectsOut(draft, at: slot, registry, hasPeer: hasPeer)
         }
     }
 
@@ -103,9 +105,9 @@ struct LegacyPeers {
 
     /// The drained instances to reissue after a change of their app, because it has lost its last
     /// instance that is up, or has one again.
-    func outdatedDrains(in app: AppIndex, _ registry: borrowing Registry, _ gaps: Gaps) -> [Slot] {
+    func outdatedDrains(in app: AppIndex, _ registry: borrowing Registry, hasPeer: Bool) -> [Slot] {
         let held = registry.apps[Int(app)]
-        guard gaps.contains(.exchange), held.count(in: nil, InstanceStatus.up.mask) <= 1,
+        guard hasPeer, held.count(in: nil, InstanceStatus.up.mask) <= 1,
             held.count(in: nil, InstanceStatus.waiting.mask) > 0
         else { return [] }
         var slots: [Slot] = []
@@ -119,17 +121,18 @@ struct LegacyPeers {
     }
 
     /// The same for critical instances.
-    mutating func outdatedHealth(in app: AppIndex, _ registry: borrowing Registry, _ gaps: Gaps)
+    mutating func outdatedHealth(in app: AppIndex, _ registry: borrowing Registry, hasPeer: Bool)
         -> [Slot]
     {
-        guard gaps.contains(.exchange) else { return [] }
+        guard hasPeer else { return [] }
         let held = registry.apps[Int(app)]
         let isEmpty = held.instanceCount > 0 && held.count(in: nil, InstanceStatus.up.mask) == 0
         if isEmpty == emptyApps.contains(app) { return [] }
         if isEmpty { emptyApps.insert(app) } else { emptyApps.remove(app) }
         var slots: [Slot] = []
         for member in held.zones.flatMap(\.members)
-        where member.instance.isCritical && Self.isOutdated(member.slot, registry, gaps) {
+        where member.instance.isCritical && Self.isOutdated(member.slot, registry, hasPeer: hasPeer)
+        {
             slots.append(member.slot)
         }
         return slots
@@ -154,34 +157,26 @@ struct LegacyPeers {
 
     mutating func nextRepeat(at now: Instant) -> InstanceKey? { repeats.popDue(at: now) }
 
-    mutating func postponeOverruling(of slot: Slot, for needed: Capabilities) {
-        postponed[needed, default: []].insert(slot)
-    }
-
-    mutating func takePostponed(for needed: Capabilities) -> [Slot] {
-        postponed.removeValue(forKey: needed)?.sorted() ?? []
-    }
-
     mutating func forgetDrain(of key: InstanceKey) { drainsShown[key] = nil }
 
     /// Returns true the first time. Then all drained instances need their marks.
     mutating func beginMarkingDrains() -> Bool { !exchange(&marksDrains, with: true) }
 
     /// Called whenever a peer may have turned out to be of another kind.
-    mutating func note(_ new: Gaps) {
-        if exchange(&gaps, with: new) != new { hasNewGaps = true }
+    mutating func note(areKnown new: Bool) {
+        if exchange(&areKnown, with: new) != new { haveComeOrGone = true }
     }
 
-    /// Whether legacy peers have come or gone, so that any projection of health may be outdated.
-    mutating func takeNewGaps() -> Bool {
-        guard exchange(&hasNewGaps, with: false) else { return false }
+    /// Whether bilibili nodes have come or gone, so that any projection of health may be outdated.
+    mutating func takeComingOrGoing() -> Bool {
+        guard exchange(&haveComeOrGone, with: false) else { return false }
         emptyApps = []
         return true
     }
 
-    /// Whether it is time to renew the permanent instances at legacy peers.
+    /// Whether it is time to renew the permanent instances at bilibili nodes.
     mutating func takeRenewalsDue(lease: TimeSpan, at now: Instant) -> Bool {
-        guard gaps.contains(.health), now >= nextRenewals else { return false }
+        guard areKnown, now >= nextRenewals else { return false }
         nextRenewals = now + min(lease / 3, 30 * TimeSpan.second)
         return true
     }

@@ -39,7 +39,7 @@ extension [InstanceContent.Entry] {
 }
 
 extension Record {
-    /// For the store, which release 1.0 may read without knowing the mark.
+    /// The record as its client has written it.
     var unmarked: Record {
         guard state?.content.markedState != nil, var state else { return self }
         _ = state.removeHealthMark()
@@ -71,12 +71,12 @@ struct HealthDecoding {
         self.record.kind = .instance(self.state)
     }
 
-    /// Whether the sender shows the merged instance wrongly. Release 1.0 keeps the mark if a client
-    /// sets the status there, and a bilibili node takes the mark from any response.
-    func needsReissue(of held: Instance, _ gaps: Gaps) -> Bool {
+    /// Whether the sender shows the merged instance wrongly. A bilibili node takes the mark from
+    /// any response.
+    func needsReissue(of held: Instance) -> Bool {
         let isOut = marked == .critical && statusAsSent == .waiting
         let isRight = isOut ? held.isCritical : marked == nil && !held.projection.isOut
-        return held.version == record.version && !isRight && gaps.contains(.health)
+        return held.version == record.version && !isRight
     }
 }
 

@@ -125,7 +125,7 @@ extension CheckTable {
     ) {
         let entry = self[index]
         let claim: CheckStatus = entry.latestState == .critical ? .failing : .passing
-        // Release 1.1 reports an expired TTL as a failure, which a heartbeat refutes.
+        // Without a probe there is no run, so the heartbeats decide.
         let byTTL: CheckStatus = entry.hasExpiredTTL(heartbeats, at: step.now) ? .failing : .passing
         switch entry.hasProbe ? round.newStatus(of: entry.checks) : byTTL {
         case claim: acceptLatest(of: index, in: &step)

@@ -124,7 +124,6 @@ struct CheckedInstance {
 
     var role: Check.Role { checks[0].role }
     var isImplicit: Bool { role != .declared }
-    var hasStandIn: Bool { checks.contains(where: \.hasStandIn) }
     var hasTTL: Bool { checks.contains { $0.kind == .ttl } }
     var hasProbe: Bool { checks.contains { $0.kind != .ttl } }
 

@@ -78,8 +78,7 @@ extension HealthMonitor {
         else { return false }
         let first = roster.checkingNode(of: table[index]) { member in
             let statuses = suspicion.peerResult(of: member)?.response.statuses ?? []
-            return member.checksIndirectly && !statuses.contains(.timedOut)
-                && !statuses.contains(.unable)
+            return !statuses.contains(.timedOut) && !statuses.contains(.unable)
         }
         return first?.id == roster.ownID
     }
@@ -288,18 +287,6 @@ extension HealthMonitor {
         // A peer may have missed that the port once accepted, because no digest covers that.
         if entry.isImplicit, entry.isWatched, old.timeout == nil {
             table.request(.replicatePort(entry.slot))
-        }
-        // Release 1.1 asks no other node, and takes an instance out only on a report. It ignores
-        // the checks of machines, whose removal a report would prevent.
-        guard entry.isOwnCheck, entry.isOut, !entry.isImplicit, entry.latestState != .critical,
-            !entry.key.isOfMachine, roster.members.contains(where: { !$0.checksIndirectly }),
-            let health = entry.timeout?.health
-        else { return }
-        let results = zip(entry.results, entry.checks.indices).compactMap {
-            [health.result(of: $1), $0].worst
-        }
-        reporting(on: index, at: now) {
-            $0.report(.critical, health.reason, results, of: index, in: &step)
         }
     }
 }

@@ -272,7 +272,7 @@ struct IndirectChecker {
     private mutating func enqueue(
         _ index: Int, for members: [Roster.Member], hasNews: Bool, _ roster: Roster
     ) {
-        for member in members where member.checksIndirectly && member.id != roster.ownID {
+        for member in members where member.id != roster.ownID {
             let queue = queues.firstIndex { $0.peer == member.address } ?? queues.count
             if queue == queues.count { queues.append(IndirectCheckQueue(peer: member.address)) }
             queues[queue].append(index, hasNews: hasNews)

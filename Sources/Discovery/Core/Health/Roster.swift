@@ -7,12 +7,9 @@ struct Roster {
         let id: NodeID
         let zone: UInt64
         let address: String
-        let checksIndirectly: Bool
         /// False if its calls to this node fail: then this node would never get its results.
         let callsThisNode: Bool
         var steadiness = Steadiness.steady
-        /// A node that keeps a `ZoneResultLog` also reads those of the other zones.
-        var hasZoneResultLog = false
         /// The zones of which the node reaches no node.
         var unreachableZones: [UInt64] = []
     }
@@ -28,8 +25,8 @@ struct Roster {
 
     /// The nodes of one zone, or all.
     private struct Group {
-        /// The reachable nodes that run indirect checks.
-        var indirectCheckers: [Member] = []
+        /// The reachable nodes.
+        var members: [Member] = []
         var changed: Instant
         var majoritySince: Instant?
         /// The most members at once, as far as they are still known or `forgotten`.
@@ -38,8 +35,6 @@ struct Roster {
         /// behind a partition, which must not make a majority of the rest. A node that joins takes
         /// the place of one of them, and a restart clears the count.
         var forgotten = 0
-        /// Whether all nodes are reachable, and none makes indirect checks.
-        var lacksIndirectChecks = false
     }
 
     /// The nodes that this one asks about an instance.
@@ -75,26 +70,22 @@ struct Roster {
         let (new, sizes) = (nodes.members, nodes.sizes)
         isAlone = nodes.isAlone
         func updated(_ old: Group?, _ members: [Member], size: Int) -> Group {
-            let indirectCheckers = members.filter(\.checksIndirectly)
-            let isSame = old?.indirectCheckers.map(\.address) == indirectCheckers.map(\.address)
+            let isSame = old?.members.map(\.address) == members.map(\.address)
             let peak = max(members.count, min(old?.peak ?? 0, size + (old?.forgotten ?? 0)))
             return Group(
-                indirectCheckers: indirectCheckers,
+                members: members,
                 changed: isSame ? old?.changed ?? now : now,
                 majoritySince: members.count * 2 > max(size, peak)
                     ? old?.majoritySince ?? now : nil,
-                peak: peak, forgotten: max(0, peak - size),
-                lacksIndirectChecks: indirectCheckers.isEmpty && members.count >= max(size, peak))
+                peak: peak, forgotten: max(0, peak - size))
         }
         if new != members || Set(sizes.keys) != Set(zones.keys) { hasNewMembers = true }
-        let lacked = zones.mapValues(\.lacksIndirectChecks)
         members = new
         all = updated(all, new, size: sizes.values.reduce(0, +))
         zones = Dictionary(
             uniqueKeysWithValues: sizes.map { zone, size in
                 (zone, updated(zones[zone], new.filter { $0.zone == zone }, size: size))
             })
-        if zones.contains(where: { $1.lacksIndirectChecks != lacked[$0] }) { hasNewMembers = true }
     }
 
     /// Called when an unreachable node is forgotten, before the next `update`.
@@ -103,11 +94,10 @@ struct Roster {
         zones[zone]?.forgotten += 1
     }
 
-    /// Other zones step in only for a zone without nodes that can make the declared checks: if one
-    /// is cut off, they could not reach its instances either.
+    /// Other zones step in only for a zone without nodes that can make checks: if a zone is cut
+    /// off, they could not reach its instances either.
     private func serves(_ member: Member, _ entry: CheckedInstance) -> Bool {
-        guard member.zone != entry.zone, let zone = zones[entry.zone] else { return true }
-        return zone.lacksIndirectChecks && entry.hasStandIn
+        member.zone == entry.zone || !knows(entry.zone)
     }
 
     /// The node that the source names, in any zone: only it can call that address.
@@ -123,16 +113,10 @@ struct Roster {
         of entry: CheckedInstance, prefersSteady: Bool = true,
         among admits: (Member) -> Bool = { _ in true }
     ) -> Member? {
-        let hasStandIn = entry.hasStandIn
-        if let host = host(of: entry), admits(host), host.checksIndirectly || !hasStandIn {
-            return host
-        }
+        if let host = host(of: entry), admits(host) { return host }
         let hash = ByteHash.common.wide(entry.key.packed.span)
         var best: (member: Member, rank: (Steadiness, UInt64))?
-        let needsIndirectChecks = entry.isImplicit || hasStandIn || entry.key.isOfMachine
-        for member in members
-        where serves(member, entry) && member.callsThisNode && admits(member)
-            && (member.checksIndirectly || !needsIndirectChecks)
+        for member in members where serves(member, entry) && member.callsThisNode && admits(member)
         {
             let rank = (
                 prefersSteady ? member.steadiness : .steady, ByteHash.join(hash, member.id.rawValue)
@@ -145,42 +129,39 @@ struct Roster {
     /// The reachable nodes that can find out for themselves whether the instance answers.
     func panel(of entry: CheckedInstance) -> Panel {
         let host = host(of: entry)
-        if host?.zone ?? entry.zone == entry.zone, let local = zones[entry.zone]?.indirectCheckers,
+        if host?.zone ?? entry.zone == entry.zone, let local = zones[entry.zone]?.members,
             !local.isEmpty
         {
             let hasThisNode = local.contains { $0.id == ownID }
             return Panel(members: local, isRelayed: false, hasThisNode: hasThisNode, isLocal: true)
         }
-        let near = members.filter { $0.checksIndirectly && (serves($0, entry) || $0 == host) }
+        let near = members.filter { serves($0, entry) || $0 == host }
         let others = near.isEmpty ? members.filter { mayRelay($0, entry.zone) } : near
         return Panel(
             members: others, isRelayed: near.isEmpty, hasThisNode: near.contains { $0.id == ownID })
     }
 
     private func mayRelay(_ member: Member, _ zone: UInt64) -> Bool {
-        member.checksIndirectly && member.id != ownID && !member.unreachableZones.contains(zone)
+        member.id != ownID && !member.unreachableZones.contains(zone)
     }
 
     /// The nodes outside the panel that must be told of its results, because they read no log.
     func bystanders(of entry: CheckedInstance, _ panel: Panel) -> [Member] {
         if panel.isRelayed { return [] }
         guard panel.isLocal else { return members.filter { !panel.members.contains($0) } }
-        return members.filter {
-            $0.zone != entry.zone
-                && (!$0.hasZoneResultLog || $0.unreachableZones.contains(entry.zone))
-        }
+        return members.filter { $0.zone != entry.zone && $0.unreachableZones.contains(entry.zone) }
     }
 
     func knows(_ zone: UInt64) -> Bool { zones[zone] != nil }
 
     /// Equal at two nodes that reach the same nodes of the zone.
     func digest(of zone: UInt64) -> UInt64 {
-        zones[zone]?.indirectCheckers.reduce(0) { $0 ^ $1.id.rawValue } ?? 0
+        zones[zone]?.members.reduce(0) { $0 ^ $1.id.rawValue } ?? 0
     }
 
     /// When the nodes to ask about the zone's instances last changed.
     func lastChange(in zone: UInt64) -> Instant {
-        guard let group = zones[zone], !group.indirectCheckers.isEmpty else { return all.changed }
+        guard let group = zones[zone], !group.members.isEmpty else { return all.changed }
         return group.changed
     }
 

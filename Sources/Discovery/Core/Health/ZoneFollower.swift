@@ -43,7 +43,7 @@ struct ZoneFollower {
             let hash = ByteHash.join(roster.ownID.rawValue, member.id.rawValue)
             return (member.steadiness, member.id == source?.id ? .max : hash)
         }
-        let fit = roster.members.filter { $0.zone == zone && $0.hasZoneResultLog }
+        let fit = roster.members.filter { $0.zone == zone }
         let best = fit.max { rank($0) < rank($1) }
         if source == nil { trustedUntil = now + Self.patience }
         if best != source { (nextDue, isReady) = (nil, best != nil) }

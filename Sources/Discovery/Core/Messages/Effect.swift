@@ -79,8 +79,6 @@ package enum Note: Sendable {
     case notAdmitted(String, zone: String, reason: String)
     /// Another node refuses even the messages that have no content.
     case notUnderstood(String, zone: String, reason: String)
-    /// Another node is sent a lower protocol version than before. Reported at most once a minute.
-    case earlierVersion(String, ExchangeVersion)
     /// Another node has left the cluster: its instance in `infra.discovery` is gone, and the
     /// configuration does not name it.
     case peerForgotten(String, zone: String)

@@ -3,9 +3,8 @@ package enum Exchange: Equatable, Sendable {
     /// Writes and renewals. A message without any only asks whether the node is reachable.
     case changes(Changes)
     /// The digest of all that the sender holds. If the receiver's digest differs, the receiver
-    /// responds with the digests of all buckets. `rules`: the digest of the traffic rules of
-    /// release 1.2, then that of splits and warm-ups. An earlier release sends fewer.
-    /// `groups`: for a node with `Capabilities.summary`, which then responds with `groups`.
+    /// responds with the digests of all buckets, or with `groups` if the request has some. `rules`:
+    /// the digests of `RuleTable.comparedRanges`.
     case compare(digest: UInt64, rules: [UInt64] = [], groups: DigestGroups? = nil)
     /// What the sender holds in the buckets that differ. The response brings the records that the
     /// sender lacks, and names those that the receiver wants.
@@ -16,9 +15,7 @@ package enum Exchange: Equatable, Sendable {
     /// because several nodes may be behind one address.
     case eventSync([EventPosition])
     case consumers(ConsumerFilter)
-    /// Only for a node with `Capabilities.indirectChecks`.
     case checkRequests([IndirectCheckRequest])
-    /// Only for a node with `Capabilities.summary`.
     case zoneResults(ZoneResultQuery)
 
     mutating func introduce(_ lineage: Lineage) {
@@ -62,8 +59,7 @@ package struct Changes: Equatable, Sendable {
         /// that is at least `overdueAfter` old is a query: does the receiver know of a later
         /// one?
         package var age: TimeSpan
-        /// The `Instance.digest`, which then travels in the place of key and version. Only for a
-        /// node with `Capabilities.compact`.
+        /// The `Instance.digest`, which then travels in the place of key and version.
         package var digest: UInt64?
 
         package init(key: ByteRange, version: RecordVersion, age: TimeSpan) {

@@ -17,7 +17,7 @@ package struct PeerEventPage: Equatable, Sendable {
     /// Whether earlier events are left out that the asking node has not had.
     package var hasGap = false
     package var hasMore = false
-    /// As in `FeedPage`. Release 1.3 does not say it.
+    /// As in `FeedPage`.
     package var completeSince = WallTime.epoch
 
     package init(end: EventPosition) { self.end = end }

@@ -27,7 +27,7 @@ package enum Operation: Sendable {
     /// The state of the node, for an operator. `app`: one app in detail. `listsApps`: all of `env`.
     case inspect(env: [UInt8], app: AppKey? = nil, listsApps: Bool = false)
     /// A message from another node of this project. bilibili nodes never send one.
-    indirect case exchange(Exchange, ExchangeVersion = .v1)
+    indirect case exchange(Exchange)
 
     package enum Kind: Sendable {
         case register, renew, cancel, set, drain, query, nodes, drains, why, inspect, exchange

@@ -28,7 +28,7 @@ package enum Outcome: Sendable {
     indirect case examined(Examination.Result)
     indirect case inspection(Inspection, EnvView?)
     /// The response to another node, in the version of its request.
-    indirect case exchanged(ExchangeReply, ExchangeVersion = .v1)
+    indirect case exchanged(ExchangeReply)
     /// With an error message for the caller.
     case refused(Refusal, String)
 }

@@ -42,16 +42,9 @@ package struct PeerReply: Equatable, Sendable {
     package var node: NodeID?
     /// The wall time of the responder; nil if it did not tell.
     package var wall: WallTime?
-    /// The version that the message was sent in. Means nothing without `node`.
-    package var version: ExchangeVersion
-    /// Means nothing without `node`.
-    package var capabilities: Capabilities = []
     package var outcome: Outcome
 
-    package init(
-        node: NodeID? = nil, wall: WallTime? = nil, version: ExchangeVersion = .v1, outcome: Outcome
-    ) {
-        self.version = version
+    package init(node: NodeID? = nil, wall: WallTime? = nil, outcome: Outcome) {
         self.node = node
         self.wall = wall
         self.outcome = outcome

@@ -14,8 +14,6 @@ package struct PeerReport: Equatable, Sendable {
     /// Whether the node responds, but refuses every message.
     package var isRefusing = false
     package var kind = Kind.unknown
-    /// The protocol version in use; nil unless `kind` is `own`.
-    package var version: ExchangeVersion?
     package var isConfigured = false
     /// Whether the node is sent writes made here: it is in this zone, or the relay of its own.
     package var isTarget = false

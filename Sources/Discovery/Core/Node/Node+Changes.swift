@@ -22,8 +22,8 @@ extension Node {
         case version(RecordVersion)
         /// The same write, at the time when it was really made.
         case redated(Redating)
-        /// Legacy peers with this gap are to take the instance anew; see `LegacyPeers`.
-        case reissue(for: Gaps)
+        /// bilibili nodes are to take the instance anew; see `LegacyPeers`.
+        case reissue(for: LegacyPeers.Cause)
 
         var isOfReview: Bool {
             switch self {
@@ -65,10 +65,13 @@ extension Node {
                 draft.conditions.weight = weight
             }
             draft.projection.isOut =
-                old.isCritical && LegacyPeers.projectsOut(draft, at: slot, registry, cluster.gaps)
+                old.isCritical
+                && LegacyPeers.projectsOut(
+                    draft, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
         case .drain(let isOn):
             draft.conditions.isDrained = isOn
-            legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
+            legacy.reissue(
+                &draft, for: .action, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
         case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
         case .check(let health, let isPastRemoveAfter, _):
             draft.conditions.check = health
@@ -82,7 +85,8 @@ extension Node {
         case .exclusion(let rule):
             draft.conditions.exclusion = rule
             if legacy.marksDrains {
-                legacy.reissue(&draft, for: .exchange, at: slot, registry, cluster.gaps)
+                legacy.reissue(
+                    &draft, for: .action, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
             }
         case .version(let version): draft.version = version
         case .redated(let redating):
@@ -90,7 +94,8 @@ extension Node {
             draft.registered = redating.corrected(old.registered)
             draft.upSince = redating.corrected(old.upSince)
             draft.servingSince = redating.corrected(old.servingSince)
-        case .reissue(let gap): legacy.reissue(&draft, for: gap, at: slot, registry, cluster.gaps)
+        case .reissue(let cause):
+            legacy.reissue(&draft, for: cause, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
         }
         // No review has kept the weight of an unlisted instance up to date.
         if old.isUnlisted { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }

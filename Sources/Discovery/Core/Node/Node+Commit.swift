@@ -4,7 +4,8 @@ extension Node {
     /// Further instances that may have to change after a change. Each consequence is judged when
     /// its turn comes, by what the registry then holds.
     enum Consequence {
-        /// Legacy peers may have to be shown the app's drained or failing instances in another way.
+        /// bilibili nodes may have to be shown the app's drained or failing instances in another
+        /// way.
         case projections(AppIndex)
         /// The same for an instance whose health has changed.
         case projection(Slot)
@@ -86,8 +87,8 @@ extension Node {
         watches.dropCatalog(of: held.app)
     }
 
-    /// Tells consumers and legacy peers of a change, as far as they can see it. A review announces
-    /// its exclusions and weights itself.
+    /// Tells consumers and bilibili nodes of a change, as far as they can see it. A review
+    /// announces its exclusions and weights itself.
     private mutating func tell(
         _ change: Change, from old: Instance, to new: Instance, at slot: Slot, in step: inout Step
     ) {
@@ -97,10 +98,10 @@ extension Node {
             announce(app, version: record.version, at: now)
             step.log(.replaced(new))
             step.logSlips(of: new)
-        case .exclusion: cluster.replicate(new.key, toPeersLacking: .exchange, at: now)
+        case .exclusion: cluster.replicateToBilibili(new.key, at: now)
         case .weight: break
         case .drain:
-            cluster.replicate(new.key, toPeersLacking: .exchange, at: now)
+            cluster.replicateToBilibili(new.key, at: now)
             announce(app, version: step.version, at: now)
         case .crash, .check:
             if new.contentHash == old.contentHash, new.isUnlisted == old.isUnlisted {
@@ -109,14 +110,16 @@ extension Node {
                 announce(app, version: step.version, at: now)
                 if new.isUnlisted { watches.prune(app, &registry) }
             }
-            if old.projection.isOut || LegacyPeers.isOutdated(slot, registry, cluster.gaps) {
+            if old.projection.isOut
+                || LegacyPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer)
+            {
                 consequences.append(.projection(slot))
             }
         case .supersession:
             announce(app, version: step.version, at: now)
             watches.prune(app, &registry)
-        case .reissue(let gap):
-            cluster.replicate(new.key, toPeersLacking: gap, at: now)
+        case .reissue:
+            cluster.replicateToBilibili(new.key, at: now)
             registry.dropViews(app)
         case .machine where new.contentHash != old.contentHash,
             .write where new.contentHash != old.contentHash:

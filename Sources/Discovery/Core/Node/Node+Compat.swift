@@ -1,21 +1,21 @@
-/// Commits what `Compat/` decides for legacy peers.
+/// Commits what `Compat/` decides for bilibili nodes.
 extension Node {
     /// Called when an app has changed. `commitConsequences` must follow.
     mutating func reissueOutdated(in app: AppIndex, in step: inout Step) {
         if registry.traffic.rules.hasDrains {
-            for slot in legacy.outdatedDrains(in: app, registry, cluster.gaps) {
-                apply(.reissue(for: .exchange), to: slot, in: &step)
+            for slot in legacy.outdatedDrains(in: app, registry, hasPeer: cluster.hasBilibiliPeer) {
+                apply(.reissue(for: .action), to: slot, in: &step)
             }
         }
         guard hasHealthWork,
             !crashes.reports.isEmpty || checks.entries.criticalCount > 0 || legacy.hasEmptyApps
         else { return }
-        for slot in legacy.outdatedHealth(in: app, registry, cluster.gaps) {
+        for slot in legacy.outdatedHealth(in: app, registry, hasPeer: cluster.hasBilibiliPeer) {
             apply(.reissue(for: .health), to: slot, in: &step)
         }
     }
 
-    /// Called when a write from a peer without the replication protocol has been taken.
+    /// Called when a write from a bilibili node has been taken.
     mutating func overruleLegacyWrite(of key: InstanceKey, in step: inout Step) {
         if let slot = registry.find(key) { overrule(slot, in: &step) }
         if key.isOfNode { reissueLastInstances(in: &step) }
@@ -31,20 +31,14 @@ extension Node {
             guard let slot = registry.find(drain.record.key.instance), registry[slot].isDrained,
                 registry.upCount(beside: slot) == 0
             else { continue }
-            commit(.reissue(for: .exchange), to: slot, in: &step)
+            commit(.reissue(for: .action), to: slot, in: &step)
         }
     }
 
     private mutating func overrule(_ slot: Slot, in step: inout Step) {
         let held = registry[slot]
         guard LegacyPeers.needsOverruling(held) else { return }
-        // Two releases would overrule each other without end.
-        if !held.isDrained, let needed = held.exclusion.map(Capabilities.init(keeping:)),
-            cluster.hasRelease(lacking: needed)
-        {
-            return legacy.postponeOverruling(of: slot, for: needed)
-        }
-        commit(.reissue(for: .exchange), to: slot, in: &step)
+        commit(.reissue(for: .action), to: slot, in: &step)
         legacy.noteOverruled(held.key, at: step.now)
     }
 
@@ -57,19 +51,12 @@ extension Node {
             return
         }
         noteHeartbeat(of: slot, age: .zero, from: sender, in: &step)
-        cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
+        cluster.replicateToBilibili(key, at: step.now)
     }
 
     mutating func repeatOverrulings(in step: inout Step) {
         while let key = legacy.nextRepeat(at: step.now) {
-            cluster.replicate(key, toPeersLacking: .exchange, at: step.now)
-        }
-        guard legacy.hasPostponed else { return }
-        for needed in [Capabilities.traffic, .shaping] where !cluster.hasRelease(lacking: needed) {
-            for slot in legacy.takePostponed(for: needed)
-            where registry.slots[Int(slot)].instance != nil {
-                overrule(slot, in: &step)
-            }
+            cluster.replicateToBilibili(key, at: step.now)
         }
     }
 
@@ -83,17 +70,22 @@ extension Node {
 
     /// Called once a second while there is health work.
     mutating func reviewLegacyPeers(in step: inout Step) {
-        let gaps = cluster.gaps
-        legacy.note(gaps)
-        for slot in legacy.takeNewGaps() ? crashes.reports.slots + checks.slots : [] {
-            if LegacyPeers.isOutdated(slot, registry, gaps) {
+        legacy.note(areKnown: cluster.hasBilibiliPeer)
+        for slot in legacy.takeComingOrGoing() ? crashes.reports.slots + checks.slots : [] {
+            if LegacyPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer) {
                 commit(.reissue(for: .health), to: slot, in: &step)
             }
             consequences.append(.projections(registry.app(of: slot)))
             commitConsequences(in: &step)
         }
         guard legacy.takeRenewalsDue(lease: settings.lease, at: step.now) else { return }
-        cluster.replicateRenewals(of: leases.unrenewed, toPeersLacking: .health, at: step.now)
+        cluster.renewAtBilibili(leases.unrenewed, at: step.now)
+    }
+
+    /// Whether two versions of an instance come from one write of its client. Only beside bilibili
+    /// nodes does a change of health reissue an instance.
+    func isSameWrite(_ one: RecordVersion, _ other: RecordVersion) -> Bool {
+        one == other || one.isOfSameWrite(as: other) && cluster.hasBilibiliPeer
     }
 
     /// Merges an instance that has come back with the mark of a drain.
@@ -108,7 +100,7 @@ extension Node {
         }
         if let lost = decoded.lostDrain(origin: own.origin, in: step) { _ = merge(lost, in: &step) }
         if decoded.needsReissue(of: registry[slot]) {
-            commit(.reissue(for: .exchange), to: slot, in: &step)
+            commit(.reissue(for: .action), to: slot, in: &step)
         }
         return merged
     }

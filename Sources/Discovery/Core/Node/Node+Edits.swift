@@ -16,10 +16,8 @@ extension Node {
             guard let slot = registry.find(edit.key) else { return .notFound() }
             if let rejection = asEdit(&edit, of: slot) { return rejection }
             var state = state(of: edit, at: step.wall)
-            if settings.isHealthAware {
-                let actions = actionLog(of: edit.key, slot, at: step.now)
-                _ = keepActions(actions, in: &state, of: edit, version: step.version)
-            }
+            let actions = actionLog(of: edit.key, slot, at: step.now)
+            _ = keepActions(actions, in: &state, of: edit, version: step.version)
             let old = registry[slot]
             return .examined(
                 .edit(
@@ -48,7 +46,7 @@ extension Node {
                 region: parts.region, version: parts.version, addrs: parts.addrs,
                 metadata: parts.metadata) ?? edit.content
 
-        let (before, after) = (old.declared.checks, Declarations(withStandIns(edit.content)).checks)
+        let (before, after) = (old.declared.checks, Declarations(edit.content).checks)
         let mapping = CheckMapping(from: before, to: after)
         edit.keptChecks = before.indices.compactMap { old in
             mapping.target(of: old).map { (old: old, new: $0) }

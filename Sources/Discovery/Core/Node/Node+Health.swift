@@ -36,7 +36,7 @@ extension Node {
             crashes.reports[slot] == nil, !leases.isPermanent(slot)
         else { return .same }
         let (held, age) = (registry[slot].version, step.aged(record.age))
-        let version = cluster.gaps.isSameWrite(held, record.version) ? record.version : held
+        let version = isSameWrite(held, record.version) ? record.version : held
         if version > record.version || leases.heartbeats.age(of: slot, at: step.now) <= age {
             return .stale(records.record(at: slot, step.now))
         }

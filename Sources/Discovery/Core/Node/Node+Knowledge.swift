@@ -5,9 +5,9 @@
 /// Until then, records pass only between nodes that hold the same unconfirmed store. A peer without
 /// history that takes these records becomes unconfirmed too. If the store fails, all start over.
 ///
-/// bilibili nodes, and nodes of release 1.5 without history, cannot share a store's fate. They are
-/// sent the records all the same, so that no service is cut off. A request of release 1.5 does not
-/// show whether its sender has history, so it is refused, and anti-entropy fetches its writes.
+/// bilibili nodes cannot share a store's fate. They are sent the records all the same, so that no
+/// service is cut off. A request without a lineage does not show whether its sender has history, so
+/// it is refused, and anti-entropy fetches its writes.
 extension Node {
     static let awaitsConfirmation = "one of the two nodes has a store that is not confirmed yet"
 
@@ -89,10 +89,6 @@ extension Node {
         let knowledge = restoration.knowledge
         if knowledge == .empty, store.isOn, !cluster.reachesNodeOfThisProject {
             restoration.knowledge = .founding
-        }
-        // Nodes of earlier releases send no tombstones in a transfer.
-        if knowledge.wantsTombstones, cluster.reachesOnlyEarlierReleases {
-            removals.noteForgotten(until: step.version)
         }
         beginHistoryIfFirst(at: step.wall)
         if knowledge.unconfirmed != nil, cluster.peerCount > 0, !cluster.reachesNodeOfThisProject {

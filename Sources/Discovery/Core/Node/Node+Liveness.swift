@@ -111,7 +111,7 @@ extension Node {
     mutating func mergePort(
         of record: Record, _ state: Record.State, isNew: Bool, in step: inout Step
     ) {
-        guard let port = state.openPort, settings.isHealthAware,
+        guard let port = state.openPort,
             let slot = registry.find(record.key), case let held = registry[slot],
             held.registered == state.registered, held.content.hasSameAddresses(as: state.content),
             held.declared.checksToRun.isEmpty

@@ -111,7 +111,7 @@ extension Node {
     /// Called with the deregistration of a key that is not here. If that is an `IDTombstone`,
     /// deregisters the services that it means.
     mutating func applyCancelByID(_ key: InstanceKey, in step: inout Step) {
-        guard settings.isHealthAware, let query = IDTombstone.query(of: key) else { return }
+        guard let query = IDTombstone.query(of: key) else { return }
         let search = registry.search(for: query, in: settings.zone)
         let slots = registry.allServices(search, isLocal: false) { _ in true }
         for key in slots.map({ registry[$0].key }) {

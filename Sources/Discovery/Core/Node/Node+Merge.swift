@@ -22,8 +22,7 @@ extension Node {
             mergeStart(of: record.key, state, at: slot, in: &step)
         }
         if let mark = state.content.drainMark { return merge(record, state, mark, in: &step) }
-        guard settings.isHealthAware,
-            state.content.hasReservedKey || slot.map({ registry[$0].isCritical }) == true
+        guard state.content.hasReservedKey || slot.map({ registry[$0].isCritical }) == true
         else { return mergeByVersion(record, slot, in: &step) }
         return mergeWithHealth(record, state, slot, in: &step)
     }
@@ -55,8 +54,8 @@ extension Node {
         }
         // This node has dropped the reports of the evicted instance. The peers send them back.
         if wasEvicted, checks.isChecked(slot) { cluster.replicate([record.key], at: step.now) }
-        // A legacy peer knows no reports, and has to be shown the failure as a status.
-        if decoded.needsReissue(of: registry[slot], cluster.gaps) {
+        // A bilibili node knows no reports, and has to be shown the failure as a status.
+        if decoded.needsReissue(of: registry[slot]), cluster.hasBilibiliPeer {
             commit(.reissue(for: .health), to: slot, in: &step)
         }
         if known == nil { takeCancelledActions(for: slot, in: &step) }
@@ -146,9 +145,9 @@ extension Node {
             return .stale(records.record(at: slot, step.now))
         }
         keepActions(of: slot, cancelled: record.version, in: &step)
-        // Such a peer may hold the update that has missed the deregistration, and would bring it
-        // back.
-        let isRaised = held.version > record.version && cluster.hasPeersWithoutAmendments
+        // A bilibili node may hold the update that has missed the deregistration, and would bring
+        // it back.
+        let isRaised = held.version > record.version && cluster.hasBilibiliPeer
         let version = isRaised ? held.version : record.version
         remove(slot, cancelled: version, age: age, isLasting: record.isLasting, in: &step)
         if isRaised { cluster.replicate([record.key], at: step.now) }
@@ -190,10 +189,9 @@ extension Node {
         case .admitted: return nil
         case .unproven: return .same
         case .cancelled(let cancel): return .stale(cancel)
-        case .evicted(let age):
+        case .evicted:
             // After a pause, this node may itself be wrong about which clients are dead.
-            guard !cluster.gaps.contestsEviction(heartbeatAge: age, settings),
-                !pauses.isJustOver(at: step.now),
+            guard !pauses.isJustOver(at: step.now),
                 let eviction = removals.eviction(of: key, at: step.now)
             else { return .same }
             return .stale(eviction)
@@ -207,7 +205,7 @@ extension Node {
     ) -> Merged {
         if let slot, case let old = registry[slot], old.version == record.version {
             if old.holdsSame(state.content, state.status) { return .same }
-            // A legacy peer gives back the status of a projection. A node that has learned the
+            // A bilibili node gives back the status of a projection. A node that has learned the
             // instance from it takes over the client's status from the others.
             if old.status != old.ownStatus, old.content == state.content { return .same }
             if !old.loses(to: state.content, state.status) {
@@ -229,7 +227,7 @@ extension Node {
         {
             return merged
         }
-        if settings.isHealthAware, addMissedActions(to: &record, &state, slot, at: step.now) {
+        if addMissedActions(to: &record, &state, slot, at: step.now) {
             record.kind = .instance(state)
             if let merged = reinstate(record, in: &step) { return merged }
             spec = settings.spec(of: record.key, state)

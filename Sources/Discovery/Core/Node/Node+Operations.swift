@@ -38,17 +38,15 @@ extension Node {
             let outcome = inspect(env, app, listsApps: listsApps, in: &step)
             step.respond(to: id, outcome)
             feed.requestRound()
-        case .exchange(let exchange, let version):
-            guard let reply = respond(to: exchange, id, version, batch, in: &step) else { return }
-            step.respond(to: id, .exchanged(reply, version))
+        case .exchange(let exchange):
+            guard let reply = respond(to: exchange, id, batch, in: &step) else { return }
+            step.respond(to: id, .exchanged(reply))
         }
     }
 
     /// Nil: the request is refused, or waits in a backlog.
     private mutating func respond(
-        to exchange: Exchange, _ id: RequestID, _ version: ExchangeVersion,
-        _ batch: borrowing Batch,
-        in step: inout Step
+        to exchange: Exchange, _ id: RequestID, _ batch: borrowing Batch, in step: inout Step
     ) -> ExchangeReply? {
         switch exchange {
         case .changes(let changes):
@@ -60,7 +58,7 @@ extension Node {
             where record.key.isOfNode && restoration.knowledge.unconfirmed != nil {
                 _ = merge(record, in: &step)
             }
-            // Any other response would tell a node of release 1.5 that its writes have arrived.
+            // Any other response would tell the sender that its writes have arrived.
             step.respond(to: id, .refused(.notReady, Self.awaitsConfirmation))
         case .entries(let entries) where !meet(entries.lineage, in: &step):
             return .changes(take(Changes(isSameZone: true), in: &step))
@@ -69,19 +67,19 @@ extension Node {
                 !watches.readiness.isProtected && watches.readiness.isComplete(at: step.now)
                 && !pauses.isJustOver(at: step.now) && !restoration.isStoreLost
             return records.compare(
-                with: digest, rules: rules, groups: groups, in: version, isComplete: isComplete)
+                with: digest, rules: rules, groups: groups, isComplete: isComplete)
         case .checkRequests(let checkRequests):
             return .checkResponses(checkIndirectly(checkRequests, in: &step))
         case .zoneResults(let query):
             let page = checks.respond(to: query, registry, leases.heartbeats, at: step.now)
             return page.map(ExchangeReply.zoneResults) ?? .later
-        case .entries(let entries): workQueues.entries.add((entries, version), for: id, of: batch)
+        case .entries(let entries): workQueues.entries.add(entries, for: id, of: batch)
         case .events(let query):
-            workQueues.questions.add(.peerEvents(query, version), for: id, of: batch)
+            workQueues.questions.add(.peerEvents(query), for: id, of: batch)
         case .eventSync(let positions):
-            workQueues.questions.add(.eventSync(positions, version), for: id, of: batch)
+            workQueues.questions.add(.eventSync(positions), for: id, of: batch)
         case .consumers(let filter):
-            workQueues.questions.add(.peerConsumers(filter, version), for: id, of: batch)
+            workQueues.questions.add(.peerConsumers(filter), for: id, of: batch)
         }
         return nil
     }
@@ -92,12 +90,12 @@ extension Node {
             step.acting(for: request.author) { cost += set(id, request, in: &$0) }
         }
         cost = 0
-        while cost < WorkQueues.bytesPerStep, let (id, request, _) = workQueues.entries.next() {
+        while cost < WorkQueues.bytesPerStep, let (id, entries, _) = workQueues.entries.next() {
             let differences = records.differences(
-                from: request.entries, bytesMax: settings.cluster.replyBytesMax,
+                from: entries, bytesMax: settings.cluster.replyBytesMax,
                 withEvictions: !pauses.isJustOver(at: step.now), at: step.now)
-            step.respond(to: id, .exchanged(.entries(differences), request.version))
-            cost += request.entries.instances.count * WorkQueues.bytesPerLookUp
+            step.respond(to: id, .exchanged(.entries(differences)))
+            cost += entries.instances.count * WorkQueues.bytesPerLookUp
             cost += differences.records.reduce(0) { $0 + $1.sizeEstimate }
         }
         // A search of all events or consumers takes up to a millisecond.
@@ -117,15 +115,15 @@ extension Node {
             let found = EventSurvey(request: id, query: query, events: own)
             survey(.why(found), asking: .events(query), permit: permit, in: &step)
         case .consumers(let query): survey(query, for: id, permit: permit, in: &step)
-        case .peerEvents(let query, let version):
+        case .peerEvents(let query):
             let events = EventSurvey.events(query, in: step.journal.events, registry)
-            step.respond(to: id, .exchanged(.events(events), version))
-        case .eventSync(let positions, let version):
+            step.respond(to: id, .exchanged(.events(events)))
+        case .eventSync(let positions):
             let page = feed.eventSync.page(after: positions, of: step.journal.events)
-            step.respond(to: id, .exchanged(.eventSync(page), version))
-        case .peerConsumers(let filter, let version):
+            step.respond(to: id, .exchanged(.eventSync(page)))
+        case .peerConsumers(let filter):
             let page = consumerPage(filter, at: step.moment)
-            step.respond(to: id, .exchanged(.consumers(page), version))
+            step.respond(to: id, .exchanged(.consumers(page)))
         }
     }
 }

@@ -32,7 +32,6 @@ extension Node {
         _ change: SetRequest.Change, at slot: Slot, version: RecordVersion,
         to state: inout Record.State
     ) -> Bool {
-        guard settings.isHealthAware else { return true }
         var log = registry.actionLog(of: slot)
         if case .merged(let entries) = change.metadata {
             for entry in entries {

@@ -83,12 +83,12 @@ extension Node {
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
         watches.readiness.noteCaughtUp(in: &step)
-        if !cluster.gaps(of: peer).contains(.exchange) { noteCaughtUp(with: peer) }
+        if !cluster.isBilibili(peer) { noteCaughtUp(with: peer) }
         leases.stability.noteCaughtUp(at: step.now)
     }
 
     private mutating func noteTaken(_ key: InstanceKey, from peer: PeerIndex, in step: inout Step) {
-        if cluster.gaps(of: peer).contains(.exchange) { overruleLegacyWrite(of: key, in: &step) }
+        if cluster.isBilibili(peer) { overruleLegacyWrite(of: key, in: &step) }
     }
 
     // MARK: Responses of peers
@@ -116,8 +116,8 @@ extension Node {
         }
         guard contact.hasResponded else { return }
         beginHistoryIfFirst(at: step.wall)
-        if hasHealthWork { legacy.note(cluster.gaps) }
-        if cluster.gaps(of: peer).contains(.exchange) { beginMarkingDrains(in: &step) }
+        if hasHealthWork { legacy.note(areKnown: cluster.hasBilibiliPeer) }
+        if cluster.isBilibili(peer) { beginMarkingDrains(in: &step) }
         if case .answered(.changes(let response)) = reply.outcome, response.lacksRemovals {
             cluster.sendTombstones(to: peer, removals)
         }
@@ -210,7 +210,7 @@ extension Node {
             if version != renewal.version {
                 if version < renewal.version { reply.wanted.append(UInt32(index)) }
                 if version > renewal.version { sendBack(records.record(at: slot, step.now)) }
-                guard hasHealthWork, cluster.gaps.isSameWrite(version, renewal.version) else {
+                guard hasHealthWork, isSameWrite(version, renewal.version) else {
                     continue
                 }
             }

@@ -74,7 +74,6 @@ extension Node {
             if request.sender.isClient, case .merged = change.metadata {
                 content = content.followingVersion(after: old.content)
             }
-            if request.sender.isClient, settings.isHealthAware { content = withStandIns(content) }
             var state = Record.State(
                 content: content, status: change.status ?? old.ownStatus,
                 registered: old.registered, upSince: old.upSince)

@@ -29,8 +29,7 @@ struct Survey {
     /// unreachable.
     fileprivate func leavesOut(_ peer: Peer) -> Bool {
         switch subject {
-        case .why: peer.gaps.contains(.exchange)
-        case .splitUpdate(let preview, _): peer.lacks(.init(keeping: preview.request.subject.key))
+        case .why, .splitUpdate: peer.isBilibili
         case .consumers, .eventSync: false
         }
     }
@@ -44,7 +43,7 @@ extension Node {
         var survey = Survey(subject: subject, permit: permit)
         for peer in cluster.otherPeers where !(peer.isReachable && survey.leavesOut(peer)) {
             survey.members.insert(peer.address)
-            if peer.isReachable, !peer.gaps.contains(.exchange),
+            if peer.isReachable, !peer.isBilibili,
                 let call = cluster.ask(peer.address, query, in: &step)
             {
                 survey.missing[call] = peer.address

@@ -58,7 +58,7 @@ extension Node {
         if let stored, stored == own.slot { return .ownInstance }
         let old = stored.map { registry[$0] }
         if let expected = registration.basis, expected != old?.version { return .changedMeanwhile }
-        let mayDeclare = registration.content.hasReservedKey && settings.isHealthAware
+        let mayDeclare = registration.content.hasReservedKey
         var actions = actionLog(of: key, stored, at: step.now)
         var cancelled = removals.cancelVersion(of: key, at: step.now)
         if mayDeclare, let byID = cancelByID(of: key, registration.content, at: step.now) {
@@ -78,7 +78,7 @@ extension Node {
         }
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
         if registration.basis != nil, let stored { amend(stored, with: &state) }
-        let hasActions = mayDeclare || (!actions.isEmpty && settings.isHealthAware)
+        let hasActions = mayDeclare || !actions.isEmpty
         if hasActions, !keepActions(actions, in: &state, of: registration, version: version) {
             return .refused(.invalid, "the metadata leaves no room for a maintenance or override")
         }
@@ -123,19 +123,8 @@ extension Node {
         var state = Record.State(
             content: registration.content, status: registration.status, registered: wall,
             upSince: wall)
-        guard registration.content.hasReservedKey, settings.isHealthAware else { return state }
-        state.content = withStandIns(registration.content)
-        state.removeMarks()
+        if registration.content.hasReservedKey { state.removeMarks() }
         return state
-    }
-
-    /// The content of a client's write as all nodes of the cluster can read it.
-    func withStandIns(_ content: InstanceContent) -> InstanceContent {
-        guard content.hasReservedKey, cluster.needsCheckStandIns else { return content }
-        let parts = content.unpacked
-        let standIns = Check.standIns(for: parts.metadata, addresses: parts.addrs)
-        if standIns.isEmpty { return content }
-        return settings.withinLimit(content.merging(standIns, keepsOld: true)) ?? content
     }
 
     /// A registration with a basis is an update to other nodes: it yields to a deregistration or a

@@ -32,17 +32,16 @@ struct WorkQueues {
     static let bytesPerLookUp = 256
 
     var sets = WorkQueue<SetRequest>()
-    var entries = WorkQueue<(entries: Entries, version: ExchangeVersion)>()
+    var entries = WorkQueue<Entries>()
     var questions = WorkQueue<Question>()
 
     /// A search through all events or consumers.
     enum Question {
         case why(EventQuery)
         case consumers(ConsumerQuery)
-        /// A peer's question has the version of the replication protocol in which the peer asks.
-        case peerEvents(EventQuery, ExchangeVersion)
-        case eventSync([EventPosition], ExchangeVersion)
-        case peerConsumers(ConsumerFilter, ExchangeVersion)
+        case peerEvents(EventQuery)
+        case eventSync([EventPosition])
+        case peerConsumers(ConsumerFilter)
     }
 
     @inline(__always)

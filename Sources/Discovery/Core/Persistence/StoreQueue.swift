@@ -17,7 +17,6 @@ struct StoreQueue {
     let isOn: Bool
     private let overdueAfter: TimeSpan
     private let tombstonesMax: Int
-    private let removesMarks: Bool
     private var outbox = Outbox()
     /// Drains and traffic rules go before all other keys, because an operator waits for them.
     private var rules = Outbox()
@@ -44,7 +43,7 @@ struct StoreQueue {
 
     init(settings: NodeSettings, now: Instant) {
         (isOn, overdueAfter, nextTime) = (settings.hasStore, settings.overdueAfter, now)
-        (tombstonesMax, removesMarks) = (settings.tombstonesMax, settings.isHealthAware)
+        tombstonesMax = settings.tombstonesMax
     }
 
     private var keyCount: Int { outbox.writeCount + rules.writeCount }
@@ -174,8 +173,7 @@ struct StoreQueue {
                 presumedAlive[Int(slot)] = false
             }
             let row = records.storedRecord(of: write.key, at: now).map {
-                Transaction.Row(
-                    removesMarks ? $0.unmarked : $0, at: time, overdueAfter: overdueAfter)
+                Transaction.Row($0.unmarked, at: time, overdueAfter: overdueAfter)
             }
             size += row?.record?.sizeEstimate ?? write.key.packed.count
             transaction.rows.append(row ?? Transaction.Row(key: write.key, record: nil, heard: nil))

@@ -1,24 +1,19 @@
 /// What a node holds, in the terms of anti-entropy.
 extension RecordSource {
-    /// The reports of checks have a bucket of their own, which version 1 lacks.
-    func digest(in version: ExchangeVersion) -> UInt64 {
-        registry.total ^ (version == .v1 ? 0 : checks.reports.total)
-    }
+    var digest: UInt64 { registry.total ^ checks.reports.total }
 
-    var bucketDigests: BucketDigests {
-        BucketDigests(all: digests(with: RuleTable.comparedRanges[...]) + observationDigests)
-    }
+    var ruleDigests: [UInt64] { RuleTable.comparedRanges.map(registry.traffic.rules.digest(of:)) }
 
-    private func digests(with rules: ArraySlice<Range<Int>>) -> [UInt64] {
+    var bucketDigests: BucketDigests { BucketDigests(all: recordDigests + observationDigests) }
+
+    private var recordDigests: [UInt64] {
         registry.bucketDigests + [checks.reports.total]
-            + rules.flatMap(registry.traffic.rules.digests(in:))
+            + registry.traffic.rules.digests(in: RuleTable.trafficBuckets)
     }
 
     /// The response to a peer's digests. `isComplete`: whether this node knows all instances.
-    /// `rules`: the peer's digests of the ranges of traffic rules, as far as it knows them.
     func compare(
-        with other: UInt64, rules: [UInt64], groups: DigestGroups?, in version: ExchangeVersion,
-        isComplete: Bool
+        with other: UInt64, rules: [UInt64], groups: DigestGroups?, isComplete: Bool
     ) -> ExchangeReply {
         if let groups, groups.selection != 0 {
             let own = bucketDigests
@@ -27,9 +22,7 @@ extension RecordSource {
             return differing == 0
                 ? .same(isComplete: isComplete) : .groups(buckets, isComplete: isComplete)
         }
-        let ranges = RuleTable.comparedRanges.prefix(version == .v1 ? 0 : rules.count)
-        if other == digest(in: version),
-            zip(ranges, rules).allSatisfy({ registry.traffic.rules.digest(of: $0) == $1 }),
+        if other == digest, zip(ruleDigests, rules).allSatisfy(==),
             zip(observationTotals, groups?.digests ?? []).allSatisfy(==)
         {
             return .same(isComplete: isComplete)
@@ -38,8 +31,7 @@ extension RecordSource {
             return .groups(
                 DigestGroups(digests: bucketDigests.groups(.max)), isComplete: isComplete)
         }
-        let all = version == .v1 ? registry.bucketDigests : digests(with: ranges)
-        return .digests(all, isComplete: isComplete)
+        return .digests(recordDigests, isComplete: isComplete)
     }
 
     /// The keys and versions in the last of these buckets, as many as fit into `bytesMax`.

@@ -1,5 +1,5 @@
 /// The buckets in which two nodes compare what they hold. The drains are a bucket of their own, the
-/// last one. A peer that knows no drains leaves that bucket out.
+/// last one. A bilibili node leaves that bucket out.
 ///
 /// Two nodes compare the buckets that both have. A further kind of record gets buckets behind
 /// these, and stays out of `total`: otherwise anti-entropy with an earlier release would never end.

@@ -10,8 +10,7 @@ struct Removals {
         /// A tombstone may have been dropped, so only a renewal can bring the instance in.
         case unproven
         case cancelled(Record)
-        /// `heartbeatAge`: as it was judged, with the time that the message may have waited.
-        case evicted(heartbeatAge: TimeSpan)
+        case evicted
     }
 
     private var cancels: Tombstones
@@ -167,7 +166,7 @@ struct Removals {
         if (.zero..<declared.overdueAfter(usual: overdueAfter)).contains(age) { return .admitted }
         if evicted < version, age <= evictions.age(of: key, at: step.now) { return .admitted }
         evictions.raise(key, to: version)
-        return .evicted(heartbeatAge: age)
+        return .evicted
     }
 
     mutating func expire(at now: Instant) {

@@ -51,9 +51,6 @@ package struct Event: Equatable, Sendable {
                 false
             }
         }
-
-        /// Whether protocol version 1 and store format 1 have this kind.
-        package var isInVersion1: Bool { rawValue <= Kind.refused.rawValue }
     }
 
     /// How many events a node remembers: some ten megabytes. Searching all of them takes half a

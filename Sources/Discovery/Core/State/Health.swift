@@ -24,7 +24,7 @@ package struct Health: Equatable, Sendable {
     package var observer: [UInt8]
     /// When it was seen. For the results of checks, this is their version.
     package var since: RecordVersion
-    /// One for each check. Empty if all have the state above, or if an earlier release has seen it.
+    /// One for each check. Empty if all have the state above.
     package private(set) var results: [CheckResult] = []
 
     package init(_ state: State, reason: Reason, observer: [UInt8], since: RecordVersion) {
@@ -50,7 +50,7 @@ package struct Health: Equatable, Sendable {
             all.count > 1 && state != .passing ? Array(all.prefix(Declarations.checksMax)) : []
     }
 
-    /// Whether both are one report, of which an earlier release may have dropped the results.
+    /// Whether both are one report, whatever their results for the single checks.
     func isSameReport(as other: Health) -> Bool {
         !isOlder(than: other) && !other.isOlder(than: self)
     }

@@ -1,7 +1,7 @@
 /// The annotation that shows a `Health` in metadata: `critical: REASON, seen by NODE`, or the same
 /// for a warning.
 ///
-/// Readers and legacy peers get it with every such instance whose own status is up. So a record
+/// Readers and bilibili nodes get it with every such instance whose own status is up. So a record
 /// that comes back with the mark says by itself that its status 2 is not the client's.
 extension Health {
     package static let markKey = "discovery.health"

@@ -17,8 +17,8 @@ package final class Instance: Sendable {
         var version: RecordVersion
     }
 
-    /// How conditions are expressed to legacy peers, which know only status and metadata. `Compat/`
-    /// decides that.
+    /// How conditions are expressed to bilibili nodes, which know only status and metadata.
+    /// `Compat/` decides that.
     struct Projection: Equatable {
         /// Whether peers are sent `shown` and status 2 in place of the spec.
         var isOut = false
@@ -191,7 +191,7 @@ package final class Instance: Sendable {
     /// Whether this instance loses against another write of the same version. Any fixed order would
     /// do, as long as every node uses the same one.
     package func loses(to content: InstanceContent, _ status: InstanceStatus) -> Bool {
-        // Status 1 wins, because a legacy peer may give back the status 2 of a projection.
+        // Status 1 wins, because a bilibili node may give back the status 2 of a projection.
         if self.content == content { return ownStatus.rawValue > status.rawValue }
         return self.content.packed.precedes(content.packed)
     }

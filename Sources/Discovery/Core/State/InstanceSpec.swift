@@ -48,7 +48,7 @@ struct InstanceSpec {
 extension NodeSettings {
     /// The instances of nodes declare nothing.
     func spec(of key: InstanceKey, _ state: Record.State) -> InstanceSpec {
-        guard state.content.hasReservedKey, isHealthAware, !key.isOfNode else {
+        guard state.content.hasReservedKey, !key.isOfNode else {
             return InstanceSpec(state.content, state.status)
         }
         return InstanceSpec(reading: state.content, state.status, state.actionVersions)

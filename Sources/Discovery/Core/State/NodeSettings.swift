@@ -75,8 +75,6 @@ package struct NodeSettings: Sendable, Equatable {
     package var isolatesApps = false
     /// Whether one address may be another machine in each zone.
     package var addressesOverlap = false
-    /// False: declarations and marks are plain metadata, as in release 1.0. For the simulator.
-    package var isHealthAware = true
 
     /// Whether `Effect.save` is wanted.
     package var hasStore = false

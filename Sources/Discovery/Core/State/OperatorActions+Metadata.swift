@@ -1,8 +1,7 @@
 /// How operator actions stand in a record: as metadata, and as status 2 while they keep the
 /// instance out.
 ///
-/// Release 1.1 stores them so, and an action given at either release therefore holds at both. This
-/// file alone makes and reads that form.
+/// Stores and bilibili nodes hold them so. This file alone makes and reads that form.
 extension OperatorActions.Kind {
     fileprivate var key: String {
         switch self {
@@ -25,7 +24,7 @@ extension OperatorActions.Kind {
 }
 
 extension OperatorActions {
-    /// Where the protocols of release 1.1 keep what a client has said of its status.
+    /// Where Consul's and Eureka's APIs keep what a client has said of its status.
     package static let reportsKey = "discovery.consul.reports"
     package static let clientStatusKey = "discovery.eureka.status"
 

@@ -25,7 +25,7 @@ package struct OperatorActions: Equatable, Sendable {
 /// When each kind of action was last given or ended, as a version; 0 if never.
 ///
 /// A record holds the whole instance, so the newer of two may have missed an operator action. With
-/// these versions the action is kept all the same. They are in no digest, and earlier releases drop
+/// these versions the action is kept all the same. They are in no digest, and bilibili nodes drop
 /// them.
 package struct ActionVersions: Equatable, Sendable {
     package var maintenance: RecordVersion

@@ -79,7 +79,7 @@ package struct OperatorRule: Equatable, Sendable {
     package var isEnd: Bool { length == .zero }
 
     /// The payload of a machine's evacuation: whether it also holds outside the subject's zone. It
-    /// travels as `percent`, which release 1.2 passes on and ignores for a machine.
+    /// travels as `percent`.
     package var coversAllZones: Bool {
         get { percent == 100 }
         set { percent = newValue ? 100 : 0 }
@@ -150,7 +150,7 @@ extension OperatorRule.Subject {
         case warmUp = "warm_up"
         case envWarmUp = "env_warm_up"
 
-        /// Whether the rule changes the weights of instances. Release 1.2 knows no such kind.
+        /// Whether the rule changes the weights of instances.
         package var isShaping: Bool { self == .split || self == .warmUp || self == .envWarmUp }
     }
 

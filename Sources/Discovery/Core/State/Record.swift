@@ -24,21 +24,21 @@ package struct Record: Equatable, Sendable {
         /// As in `Instance`.
         package var registered: WallTime
         package var upSince: WallTime
-        /// As in `Instance`. In no digest; nil in a client's write, and from releases before 1.3.
+        /// As in `Instance`. In no digest; nil in a client's write, and in a store before 1.3.
         package var servingSince: WallTime?
         /// What bilibili nodes are told of a drained instance, with status 2. They are not told so
         /// of the last one that takes traffic: their clients would ask for the empty list without a
         /// pause. Nodes of this project are sent the drain itself.
         package var drainedContent: InstanceContent?
         /// For an instance with checks: where its registration came from (see `Source`), and the
-        /// last result. Both are in no digest of an instance, and older nodes drop them. The source
-        /// is no metadata, so that no client can name one.
+        /// last result. Both are in no digest of an instance, and bilibili nodes drop them. The
+        /// source is no metadata, so that no client can name one.
         package var source: [UInt8] = []
         package var health: Health?
         /// How long ago `health` was first reported.
         package var healthAge: TimeSpan = .zero
         package var timeoutReport: TimeoutReport?
-        /// In no digest, and dropped by releases before 1.3.
+        /// In no digest.
         package var openPort: OpenPort?
         package var amendment: Amendment?
         /// Nil if the record has come through a node that keeps none.

@@ -38,19 +38,19 @@ struct RuleTable {
         fileprivate var nextEnd: Instant?
     }
 
-    /// The buckets of traffic rules come first: those of release 1.2, then those of splits and
-    /// warm-ups. The lower half of each range is for rules about many apps.
+    /// The buckets of traffic rules come first: schedules, spill-overs and evacuations, then splits
+    /// and warm-ups. The lower half of each range is for rules about many apps.
     static let trafficBuckets = 0..<512
     static let steeringBuckets = 0..<256
     static let shapingBuckets = 256..<512
-    /// Each range has a digest of its own, so that two nodes compare only the kinds that both know.
+    /// Each range has a digest of its own in a comparison.
     static let comparedRanges = [steeringBuckets, shapingBuckets]
     static let drainBucket = trafficBuckets.upperBound
     /// The limits count the rules that have ended too. Half of the drains may be in force.
     static let drainsMax = 2_000
     static let countMax = 20_000
     static let perAppMax = 100
-    /// With more drains none is prolonged: releases before 1.3 refuse all drains beyond 1,000.
+    /// With more drains none is prolonged, so that new drains find room.
     static let prolongedMax = 500
     /// Half of what anti-entropy can compare.
     static let bucketBytesMax = 64 * 1024

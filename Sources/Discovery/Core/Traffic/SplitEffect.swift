@@ -74,7 +74,7 @@ package struct SplitEffect: Sendable {
         let text =
             "an instance would get \(after.load / 100).\(after.load / 10 % 10) times the requests "
             + "that it gets without a split"
-        // Only the load within a zone stops a rollback, or a request that release 1.3 takes.
+        // Only the load within a zone stops a rollback, or a whole new split.
         let isLenient = !isUpdate || typed.allSatisfy { $0.percent == 0 }
         if isLenient, shape.localLoad <= max(AppShape.loadMax, before.shape?.localLoad ?? 0) {
             warnings.append(text)

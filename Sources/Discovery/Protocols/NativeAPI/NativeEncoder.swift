@@ -112,10 +112,7 @@ struct PeerEncoder: ResponseEncoder {
     init(_ id: NodeID, isStoreFailing: @escaping @Sendable () -> Bool) {
         (self.id, self.isStoreFailing) = (id, isStoreFailing)
         let status = NativeHeads.status(0)
-        let identity = [
-            (NodeHeader.name, NodeHeader.value(id)), (VersionsHeader.name, VersionsHeader.value),
-            (CapabilitiesHeader.name, CapabilitiesHeader.value),
-        ]
+        let identity = NodeHeader.identity(id)
         nodes = ResponseHead(
             status: 200, contentType: ResponseHead.json,
             headers: [status, NativeHeads.trace] + identity)

@@ -5,8 +5,7 @@ internal import DiscoveryWire
 /// Tells the nodes of one cluster from those of another that have got their addresses. A token does
 /// not: a node without one takes any caller, and answers it.
 ///
-/// Nodes send it with each call, and the receiver decides. bilibili nodes and release 1.0 do
-/// neither.
+/// Nodes send it with each call, and the receiver decides. bilibili nodes do neither.
 struct ClusterIdentity: Sendable, Equatable {
     static let header: StaticString = "Discovery-Cluster"
 

@@ -80,7 +80,7 @@ struct Policy: Equatable {
         case .cancel(let cancellation): if !cancellation.sender.isClient { right = .node }
         case .set(let setting): if !setting.sender.isClient { right = .node }
         case .query(let query): right = Right(query)
-        case .exchange(let exchange, _): room = Room(exchange)
+        case .exchange(let exchange): room = Room(exchange)
         case .rules(let app): if app != nil { right = .readApps }
         case .drain, .steer, .nodes, .drains, .why, .events, .consumers, .inspect, .status,
             .examine:

@@ -169,12 +169,6 @@ struct NodeLog: Sendable {
                 another node refuses every message and gets no writes: compare the releases of \
                 both nodes, and check any proxy between them
                 """, metadata: fields)
-        case .earlierVersion(let address, let version):
-            logger.warning(
-                """
-                another node is sent an earlier version of the exchange: it was downgraded, or \
-                refuses the later one
-                """, metadata: ["node": "\(address)", "version": "\(version.rawValue)"])
         case .peerForgotten(let address, let zone):
             logger.notice("another node has left the cluster", metadata: fields(address, zone))
         case .writeRefused(let key, let address, let reason):

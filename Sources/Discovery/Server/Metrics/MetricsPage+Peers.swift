@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryWire
 
 /// The metrics about the other nodes, of which there are at most `ClusterSettings.nodesMax`.
 extension MetricsPage {
@@ -26,11 +27,11 @@ extension MetricsPage {
             "discovery_peer_refusing",
             help: "1 while the peer responds, but refuses every message of this node.",
             labels: labels, peer.isRefusing ? 1 : 0)
-        if let version = peer.version {
+        if peer.kind == .own {
             text.gauge(
                 "discovery_peer_exchange_version",
                 help: "The version of the replication protocol that is used with the peer.",
-                labels: labels, Int(version.rawValue))
+                labels: labels, Int(Schema.version))
         }
         text.gauge(
             "discovery_peer_target",

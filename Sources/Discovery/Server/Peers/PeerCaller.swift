@@ -217,10 +217,7 @@ final class PeerCaller {
         let outcome = PeerReplyReader.read(
             question, status: status, contentType: type.utf8.span, body: body.span, now: wall,
             limits: limits)
-        let version = VersionsHeader.read(reply.header("Discovery-Exchange"))
-        var answer = PeerAnswer(node: node, wall: date, version: version, outcome: outcome)
-        answer.capabilities = CapabilitiesHeader.read(reply.header("Discovery-Capabilities"))
-        answered(id, answer)
+        answered(id, PeerAnswer(node: node, wall: date, outcome: outcome))
     }
 
     private func readLater(_ id: UInt64, _ answer: PeerAnswer, _ body: [UInt8], _ now: WallTime) {

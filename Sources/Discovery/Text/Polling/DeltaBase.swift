@@ -5,7 +5,7 @@ struct DeltaBase: Sendable {
     private var instances: [[UInt8]: [[UInt8]: JSONTree]] = [:]
     private var schedule: JSONTree
 
-    /// Nil if the list has no cursor, like those of bilibili nodes and of release 1.0.
+    /// Nil if the list has no cursor, like those of bilibili nodes.
     init?(_ list: JSONTree) {
         guard let cursor = list["cursor"].textIfAny else { return nil }
         (self.cursor, schedule) = (cursor, list["scheduler"])

@@ -85,9 +85,6 @@ extension SideBySideTests {
             #expect(try Command.run(["restore", file] + copy).code == 0)
             node = try start("copy")
             #expect(try node.upHosts == ["b"] && run("schedule list", node).count == listed.count)
-            #expect(node.stop() == .exited(0))
-            #expect(try Command.run(["downgrade-store"] + copy).code == 0)
-            #expect(try start("copy").upHosts == ["a", "b"])
         }
 
         @Test func `every protocol shows an evacuation`() throws {

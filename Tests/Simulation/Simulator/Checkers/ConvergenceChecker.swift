@@ -41,7 +41,7 @@ final class ConvergenceChecker: Checker {
         let lefts = left?.instances ?? []
         let rights = right?.instances ?? []
         let keys = (lefts + rights).map(\.key)
-        var isAgeEqual = !world.dropsTrafficRules
+        var isAgeEqual = true
         let pair = "\(leftHost.name) and \(rightHost.name) differ in \(Names.text(app)): "
         for key in keys {
             let one = lefts.first { $0.key == key }
@@ -57,10 +57,7 @@ final class ConvergenceChecker: Checker {
             {
                 isAgeEqual = false
             }
-            if one?.content.markedState != two?.content.markedState {
-                isAgeEqual = false
-                if (leftHost.release == .earlier) != (rightHost.release == .earlier) { continue }
-            }
+            if one?.content.markedState != two?.content.markedState { isAgeEqual = false }
             // The digest covers everything that is compared. The text below is only for people.
             if one?.digest == two?.digest { continue }
             // Each node finds out by itself that the lease of an instance has run out.

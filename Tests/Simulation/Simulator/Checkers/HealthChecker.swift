@@ -3,7 +3,7 @@ import DiscoveryCore
 /// Checks declared checks and permanent instances, once the faults have been over for a while.
 ///
 /// One node checks each instance, in its zone if that has such a node. All nodes show it as
-/// critical if its service fails, and as up if not: bilibili nodes and the earlier release too. No
+/// critical if its service fails, and as up if not: bilibili nodes too. No
 /// node takes the status that it has told those for the client's. A permanent instance is
 /// everywhere, and is renewed at bilibili nodes.
 final class HealthChecker: Checker {
@@ -27,7 +27,7 @@ final class HealthChecker: Checker {
     }
 
     private func fault(of provider: Provider, _ world: World) -> String? {
-        let aware = world.hosts.filter { $0.own != nil && $0.release != .earlier }
+        let aware = world.hosts.filter { $0.own != nil }
         let name = Names.text(provider.key)
         guard let held = aware.lazy.compactMap({ world.instance(provider.key, on: $0) }).first
         else {
@@ -64,7 +64,7 @@ final class HealthChecker: Checker {
         // write.
         for host in world.hosts
         where !host.isBilibili || aware.contains(where: { $0.zone == host.zone }) {
-            // Older nodes are not kept up to date on an instance whose TTL has expired.
+            // bilibili nodes are not kept up to date on an instance whose TTL has expired.
             let isOlder = !aware.contains { $0 === host }
             if isOlder, provider.state == .dead, profile.ttl != nil { continue }
             guard let status = status(of: provider.key, on: host, world) else {
@@ -75,7 +75,6 @@ final class HealthChecker: Checker {
             if isOlder, fails, others == nil, !world.options.bilibiliNodes.isEmpty { continue }
             // `TrafficChecker` judges who is evacuated.
             let evacuation = (world.instance(provider.key, on: host) ?? held).exclusion
-            if host.isBilibili, world.dropsTrafficRules { continue }
             if status != (fails || held.isDrained || evacuation != nil ? .waiting : held.ownStatus)
             {
                 return

@@ -8,7 +8,7 @@ final class OvertakingChecker: Checker {
 
     /// With these faults, a node may drop a write, forget a zone, or replicate as bilibili does.
     static let unjudged: Set<FaultKind> = [
-        .bilibiliNodes, .releases, .tightLimits, .garbage, .fewSeeds, .balancer, .actions,
+        .bilibiliNodes, .tightLimits, .garbage, .fewSeeds, .balancer, .actions,
         .oldStores,
     ]
 

@@ -35,8 +35,8 @@ final class PacingChecker: Checker {
         case .sent(let host, let call):
             // Without plain links, a false response can end a comparison unseen.
             guard world.slowLinks?.isThin == true, world.options.hasPlainLinks, host.isListening,
-                call.version != .v1, world.host(at: call.address)?.zone != host.zone,
-                let peer = world.report(of: call.address, at: host)
+                world.host(at: call.address)?.zone != host.zone,
+                let peer = world.report(of: call.address, at: host), peer.kind == .own
             else { break }
             if peer.isTarget, peer.isReachable { return judge(call, to: peer, host, world) }
             pairs[host.index]?[call.address] = nil

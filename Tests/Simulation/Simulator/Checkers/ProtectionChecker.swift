@@ -124,9 +124,7 @@ final class ProtectionChecker: Checker {
     private func zones(of key: InstanceKey, at host: Host, _ world: World) -> Set<String> {
         let listed = String(decoding: key.packed[key.zone.range], as: UTF8.self)
         let zones = Set(origins[key, default: []].map { $0 == host.zoneName ? listed : $0 })
-        let knowsOrigins = world.options.faults.isDisjoint(with: [
-            .bilibiliNodes, .fewSeeds, .releases,
-        ])
+        let knowsOrigins = world.options.faults.isDisjoint(with: [.bilibiliNodes, .fewSeeds])
         return knowsOrigins && !zones.isEmpty && !updated.contains(key)
             ? zones : zones.union([listed])
     }

@@ -42,7 +42,7 @@ final class SignChecker: Checker {
         case .received(_, _, let request):
             if let key = SignChecker.sign(in: request) { given[key] = request.sent }
         case .answered(let host, _, let request, let answer):
-            if case .exchanged(let reply, _) = answer { return claims(in: reply, host, world) }
+            if case .exchanged(let reply) = answer { return claims(in: reply, host, world) }
             if Delivery.code(answer) == 0, let key = SignChecker.sign(in: request),
                 request.arrived >= host.resumed + TimeSpan.second
             {

@@ -225,7 +225,7 @@ extension Options {
     /// Whether the guarantees hold: all nodes are of this release or a later one, none loses what
     /// it knew, and no fault outlasts the ceiling.
     var isGuaranteed: Bool {
-        bilibiliNodes.isEmpty && faults.isDisjoint(with: [.releases, .wildClocks, .stalls])
+        bilibiliNodes.isEmpty && faults.isDisjoint(with: [.wildClocks, .stalls])
             && (faults.contains(.stores)
                 || faults.isDisjoint(with: [.crashes, .stops, .blackouts]))
             && seconds * TimeSpan.second < ceiling

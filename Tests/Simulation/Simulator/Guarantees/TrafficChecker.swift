@@ -50,7 +50,7 @@ final class TrafficChecker: Checker {
         case .noted(let host, _), .started(let host): judged.remove(host.index)
         case .stepped(let host) where !judged.contains(host.index):
             return misjudged(at: host, world)
-        case .mustHaveConverged where !world.dropsTrafficRules:
+        case .mustHaveConverged:
             return disagreement(world) ?? lostRule(world) ?? untoldBilibiliNode(world)
         default: break
         }
@@ -120,7 +120,7 @@ final class TrafficChecker: Checker {
     /// A bilibili node that is compared with a node of its zone shows a living instance as that one
     /// does.
     private func untoldBilibiliNode(_ world: World) -> String? {
-        guard world.options.faults.isDisjoint(with: [.releases, .checks, .kills, .drains]) else {
+        guard world.options.faults.isDisjoint(with: [.checks, .kills, .drains]) else {
             return nil
         }
         for host in world.hosts {

@@ -6,14 +6,13 @@ import DiscoveryWire
 enum Delivery {
     /// Puts a request into the batch as the receiving node reads it.
     static func put(
-        _ content: Message.Content, _ id: RequestID, isFromBilibili: Bool,
-        in version: ExchangeVersion = .v1, into batch: inout Batch
+        _ content: Message.Content, _ id: RequestID, isFromBilibili: Bool, into batch: inout Batch
     ) {
         switch content {
         case .left: batch.inputs.append(.clientLeft(id))
         case .client(let request): put(request, id, into: &batch)
         case .peer(let request):
-            put(request, id, isFromBilibili: isFromBilibili, in: version, into: &batch)
+            put(request, id, isFromBilibili: isFromBilibili, into: &batch)
         }
     }
 
@@ -38,15 +37,14 @@ enum Delivery {
     }
 
     private static func put(
-        _ request: NodeRequest, _ id: RequestID, isFromBilibili: Bool, in version: ExchangeVersion,
-        into batch: inout Batch
+        _ request: NodeRequest, _ id: RequestID, isFromBilibili: Bool, into batch: inout Batch
     ) {
         switch request {
         case .nodes: batch.inputs.append(.requested(id, .nodes()))
         case .fetchAll:
             batch.inputs.append(.requested(id, .query(Query(.everything).judgedAlone())))
         case .exchange(let exchange):
-            batch.inputs.append(.requested(id, .exchange(exchange, version)))
+            batch.inputs.append(.requested(id, .exchange(exchange)))
         case .set(let changes, let version, let isSameZone):
             let setting = SetRequest(
                 changes: changes, sender: isSameZone ? .ownZone : .otherZone, version: version)
@@ -104,7 +102,7 @@ enum Delivery {
         _ answer: Outcome, _ request: NodeRequest, _ wall: WallTime
     ) -> PeerAnswer.Outcome {
         switch answer {
-        case .exchanged(let reply, _): return .exchanged(reply)
+        case .exchanged(let reply): return .exchanged(reply)
         case .everything(let view):
             return all(view.rows.map { record($0.instance, renewed: $0.renewed, wall) })
         case .renewed(let instance, let renewed), .senderIsOlder(let instance, let renewed),

@@ -1,4 +1,4 @@
-/// Makes a message of version 2 of the replication protocol look as if a later release had written
+/// Makes a message of the replication protocol look as if a later release had written
 /// it: with further fields in every message, further kinds of records, keys and events, and a
 /// further bucket.
 ///

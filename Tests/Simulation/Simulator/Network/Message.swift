@@ -22,8 +22,7 @@ struct Message {
     var content: Content
     /// When a client sent the request, by the world's time.
     var sent: TimeSpan?
-    /// The version of an exchange, and the release that has written it.
-    var version = ExchangeVersion.v1
+    /// The release that has written an exchange.
     var release = Release.present
 }
 

@@ -8,14 +8,14 @@ enum MessageSize {
     static func of(_ call: NodeCall) -> Int {
         guard case .exchange(let exchange) = call.request else { return 0 }
         var body: [UInt8] = []
-        ExchangeWriter.append(exchange, in: call.version, to: &body)
+        ExchangeWriter.append(exchange, to: &body)
         return size(of: body, compressedFrom: call.isCompressed ? 1_024 : .max)
     }
 
     static func of(_ answer: PeerAnswer, to call: NodeCall) -> Int {
         guard case .exchanged(let reply) = answer.outcome else { return 0 }
         var body: [UInt8] = []
-        ExchangeWriter.append(reply, in: call.version, to: &body)
+        ExchangeWriter.append(reply, to: &body)
         return size(of: body, compressedFrom: call.isCompressed ? 1_024 : .max)
     }
 

@@ -14,7 +14,7 @@ enum NodeRequest: Equatable {
         switch content {
         case .nodes: self = .nodes
         case .fetchAll: self = .fetchAll
-        case .exchange(let exchange, _): self = .exchange(exchange)
+        case .exchange(let exchange): self = .exchange(exchange)
         case .write(let write): self = .write(write)
         }
     }
@@ -25,8 +25,6 @@ struct NodeCall {
     var address: String
     var request: NodeRequest
     var timeout: TimeSpan
-    /// The version of an exchange.
-    var version = ExchangeVersion.v1
     var isCompressed = false
     /// When the call fails, whatever progress it makes, by the world's time.
     var limit = TimeSpan.max

@@ -97,7 +97,7 @@ struct Tenant {
 extension World {
     func takesActions(_ host: Host) -> Bool {
         host.own != nil && host.isListening && !host.isPaused && !host.isStopping && hasChecks
-            && options.bilibiliNodes.isEmpty && !options.faults.contains(.releases)
+            && options.bilibiliNodes.isEmpty
     }
 
     /// Does what a protocol would: looks the name up, and sends the write that follows.

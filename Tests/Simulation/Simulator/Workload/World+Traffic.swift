@@ -76,19 +76,11 @@ extension FaultPlan {
 
 extension World {
     func steer(_ request: TrafficRequest, askedBy host: Host) {
-        guard host.own != nil, host.isListening, !host.isPaused, host.release != .earlier else {
-            return
-        }
+        guard host.own != nil, host.isListening, !host.isPaused else { return }
         trace.add(now, host.name, request.rule.isEnd ? "ends" : "sets", request.subject.name)
         see(.steering(request))
         lastChange = now
         take(.steer(request), at: host)
-    }
-
-    /// Whether a node that drops traffic rules runs, and so may keep them from others.
-    var dropsTrafficRules: Bool {
-        options.faults.contains(.traffic)
-            && hosts.contains { $0.own != nil && $0.release == .earlier }
     }
 }
 

@@ -35,7 +35,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case startupProtection = "startup-protection"
     /// An operator gives the nodes new scheduler files, one node after the other. No fault either.
     case schedules
-    /// Each process is of the earlier release, the present one, or a later one. No fault either.
+    /// Each process is of the present release or of a later one. No fault either.
     case releases
     /// Nodes are paused for one to ten minutes, mostly longer than a lease.
     case stalls

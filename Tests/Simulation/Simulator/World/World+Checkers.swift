@@ -35,7 +35,6 @@ extension World {
             TimestampChecker(), LeaseChecker(), LoopChecker(), ResurrectionChecker(), AckChecker(),
             BoundChecker(), WatcherChecker(), WakeChecker(), SignChecker(), VisibilityChecker(),
             BilibiliNodeChecker(), ProtectionChecker(), DeadChecker(), ListChecker(),
-            VersionChecker(),
             ReplacementChecker(),
         ]
     }

@@ -48,7 +48,7 @@ extension World {
         if options.faults.contains(.stores) {
             batch.inputs.append(.restored(host.disk.stored))
         }
-        if hasPorts, host.release != .earlier {
+        if hasPorts {
             batch.inputs.append(.probesAllowed { _ in .always })
         }
         if hasChecks || hasPorts { batch.inputs.insert(.checksAllowed { _, _ in nil }, at: 0) }
@@ -68,7 +68,6 @@ extension World {
         // Every fetch makes a new view.
         settings.fetchAge = -TimeSpan.nanosecond
         settings.hasStore = options.faults.contains(.stores)
-        settings.isHealthAware = host.release != .earlier
         settings.addressesOverlap = options.seed.isMultiple(of: 2)
         settings.cluster.configured = seeds
         settings.cluster.buckets = World.bucketCount

@@ -23,7 +23,7 @@ extension World {
         else { return }
         let message = Message(
             sender: .host(host.index, incarnation: host.incarnation, call: call.id),
-            content: .peer(call.request), version: call.version, release: host.release)
+            content: .peer(call.request), release: host.release)
         carry(
             .arrived(host: target.index, message), of: MessageSize.of(call), from: host, to: target,
             for: (host.index, host.incarnation, call.id), after: delay)
@@ -39,7 +39,7 @@ extension World {
         trace.fold(UInt64(host.index))
         switch host.process {
         case .none: break
-        case .own: if let message = decode(message, at: host) { receive(message, at: host) }
+        case .own: receive(decode(message), at: host)
         case .bilibili(let node): receive(message, at: host, node)
         }
     }
@@ -99,8 +99,6 @@ extension World {
         case .own:
             guard let own = host.own else { return }
             let now = host.clock.moment(at: now).monotonic
-            var reply = reply
-            if host.release == .earlier { reply.version = .v1 }
             carryOut(own.translator.answered(call, reply, at: now), host)
         case .bilibili(let node):
             node.replied(call, reply, at: host.clock.moment(at: now))

@@ -89,7 +89,6 @@ extension World {
                 var call = NodeCall(
                     id: request.id, address: request.address,
                     request: NodeRequest(request.content), timeout: request.timeout)
-                if case .exchange(_, let version) = request.content { call.version = version }
                 call.isCompressed = request.isCompressed
                 call.limit = now + ClusterSettings().callDurationMax
                 send(call, from: host)
@@ -164,8 +163,7 @@ extension World {
         if case .client(let client) = message.content, client.isWrite {
             return write(client, id, host, request)
         }
-        Delivery.put(
-            message.content, id, isFromBilibili: isFromBilibili, in: message.version, into: &batch)
+        Delivery.put(message.content, id, isFromBilibili: isFromBilibili, into: &batch)
         connect(message.sender, to: host, &batch)
         pending[id.rawValue] = request
         if case .watcher(let index, let serial) = message.sender {
@@ -237,10 +235,8 @@ extension World {
         switch request.request {
         case .peer(let peer):
             let wall = host.clock.moment(at: now).wall
-            var response = Delivery.reply(
+            let response = Delivery.reply(
                 decode(answer, from: host), to: peer, from: host.own?.id ?? NodeID(0), wall: wall)
-            response.version = host.release.highestVersion
-            response.capabilities = host.release == .earlier ? [] : .all
             reply(to: request.sender, from: host, response, .failed)
         case .client:
             reply(

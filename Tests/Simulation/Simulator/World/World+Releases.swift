@@ -14,32 +14,26 @@ extension World {
             ?? Release.allCases[random.number(0...Release.allCases.count - 1)]
     }
 
-    /// The request as the host reads it; nil if the host has refused it.
-    func decode(_ message: Message, at host: Host) -> Message? {
+    /// The request as any node reads it.
+    func decode(_ message: Message) -> Message {
         guard options.faults.contains(.releases),
             case .peer(.exchange(let exchange)) = message.content
         else { return message }
+        var message = message
         do {
-            var message = message
-            message.content = .peer(
-                .exchange(
-                    try host.release.read(exchange, in: message.version, from: message.release)))
-            return message
+            message.content = .peer(.exchange(try message.release.send(exchange)))
         } catch {
-            if host.release != .earlier { fail("world", "a request is refused: \(error.message)") }
-            reply(
-                to: message.sender, from: host, PeerAnswer(outcome: .refused(error.message)),
-                .failed)
-            return nil
+            fail("world", "a request is refused: \(error.message)")
         }
+        return message
     }
 
     /// The response of the host as other nodes read it.
     func decode(_ answer: Outcome, from host: Host) -> Outcome {
-        guard options.faults.contains(.releases), case .exchanged(let reply, let version) = answer
+        guard options.faults.contains(.releases), case .exchanged(let reply) = answer
         else { return answer }
         do {
-            return .exchanged(try host.release.respond(reply, in: version), version)
+            return .exchanged(try host.release.respond(reply))
         } catch {
             fail("world", "a response is refused: \(error.message)")
             return answer

@@ -124,7 +124,7 @@ extension SmokeTests {
             var nodes = try node.get("/discovery/nodes")
             let mark = try #require(
                 nodes.head.firstMatch(
-                    of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}\r\nDiscovery-Exchange: 1, 2/))
+                    of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}\r\nDiscovery-Exchange: 2/))
             nodes.head.removeSubrange(mark.range)
             let capabilities = try #require(
                 nodes.head.firstRange(

@@ -29,13 +29,12 @@ import Testing
         #expect(NodeHeader.read(bytes("2 0000000000c0ffee").span) == NodeID(0xC0FFEE))
     }
 
-    @Test(
-        arguments: [
-            (nil, .v1), ("1", .v1), ("1, 2", .v2), ("3,2", .v2), ("1, 2, 3, 1000, x", .v2),
-            ("3, 4", .v1), ("", .v1), (VersionsHeader.value, .v2),
-        ] as [(String?, ExchangeVersion)])
-    func `the highest common version is chosen`(listed: String?, version: ExchangeVersion) {
-        #expect(VersionsHeader.read(listed) == version)
+    @Test func `the headers are those by which release 1_6 knows a full peer`() {
+        #expect(
+            NodeHeader.identity(NodeID(1)).map { "\($0): \($1)" } == [
+                "Discovery-Node: 1 0000000000000001", "Discovery-Exchange: 2",
+                "Discovery-Capabilities: witness, traffic, shaping, compact, summary",
+            ])
     }
 
     @Test func `no header names nobody`() {

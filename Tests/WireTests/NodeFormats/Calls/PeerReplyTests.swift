@@ -301,8 +301,7 @@ import Testing
         body.removeLast()
         #expect(
             reading(.exchange, body, type: binary)
-                == .unable(
-                    "the replication message announces 1 numbers, but has only 7 bytes left"))
+                == .unable("the message ends too early, after 14 bytes"))
     }
 
     @Test func `a refused exchange is refused, and any other JSON is no answer`() {

@@ -60,7 +60,8 @@ import Testing
             message
                 == PeerMessage(
                     isPost: true, target: "/discovery/exchange",
-                    contentType: "application/octet-stream", body: [1, 2, 0, 0, 0, 0, 0, 0, 0, 1]))
+                    contentType: "application/octet-stream",
+                    body: ExchangeTests.hex("02 1209 09 0100000000000000")))
     }
 
     /// As recorded but for the addresses, which a bilibili node joins by a comma and then takes for
@@ -152,7 +153,7 @@ import Testing
         var values = RandomValues(seed: FuzzTests.seed)
         for _ in 0..<100 {
             let exchange = values.exchange()
-            guard case .exchange(exchange, .v2) = try reread(.exchange(exchange, .v2)).operation
+            guard case .exchange(exchange) = try reread(.exchange(exchange)).operation
             else {
                 Issue.record("not read back: \(exchange)")
                 continue

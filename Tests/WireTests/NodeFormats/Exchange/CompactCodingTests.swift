@@ -14,7 +14,7 @@ struct CompactCodingTests {
 
     private func bytes(_ changes: Changes) -> [UInt8] {
         var bytes: [UInt8] = []
-        ExchangeWriter.append(Exchange.changes(changes), in: .v2, to: &bytes)
+        ExchangeWriter.append(Exchange.changes(changes), to: &bytes)
         return bytes
     }
 
@@ -52,7 +52,7 @@ struct CompactCodingTests {
         (changes.lineage, entries.lineage) = (Self.lineage, Self.lineage)
         for exchange in [Exchange.changes(changes), .entries(entries)] {
             var written: [UInt8] = []
-            ExchangeWriter.append(exchange, in: .v2, to: &written)
+            ExchangeWriter.append(exchange, to: &written)
             #expect(try ExchangeReader.exchange(written.span) == exchange)
         }
     }
@@ -61,7 +61,7 @@ struct CompactCodingTests {
         var (reply, written) = (ChangesReply(), [UInt8]())
         (reply.unsteady, reply.isStuttering, reply.backlogZones) = (["d2:1", "d3:1"], true, ["z"])
         (reply.lineage, reply.lacksRemovals) = (Self.lineage, true)
-        ExchangeWriter.append(ExchangeReply.changes(reply), in: .v2, to: &written)
+        ExchangeWriter.append(ExchangeReply.changes(reply), to: &written)
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }
 }

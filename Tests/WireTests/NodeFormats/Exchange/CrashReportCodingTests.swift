@@ -4,7 +4,7 @@ import Testing
 
 @testable import DiscoveryWire
 
-/// Version 2 carries crash reports and their events. Release 1.0 would refuse the whole message.
+/// Crash reports and the results of checks, in messages and in the store.
 @Suite struct CrashReportCodingTests {
     private let cancel: Record
     private let crashReport: Record
@@ -18,30 +18,23 @@ import Testing
             origin: Array("n:1".utf8), age: 9)
     }
 
-    @Test(arguments: ExchangeVersion.allCases)
-    func `only version 2 has a crash report`(version: ExchangeVersion) throws {
+    @Test func `a message has a crash report`() throws {
         var (changes, bytes) = (Changes(isSameZone: true), [UInt8]())
         changes.records = [crashReport, cancel]
-        ExchangeWriter.append(.changes(changes), in: version, to: &bytes)
-        if version == .v1 { changes.records = [cancel] }
+        ExchangeWriter.append(.changes(changes), to: &bytes)
         #expect(try ExchangeReader.exchange(bytes.span) == .changes(changes))
     }
 
-    @Test(arguments: ExchangeVersion.allCases)
-    func `only version 2 has the events of health`(version: ExchangeVersion) throws {
+    @Test func `a message has the events of health`() throws {
         let events = Event.Kind.allCases.map {
             Event(kind: $0, key: cancel.key, version: 1, time: 2)
         }
         var bytes: [UInt8] = []
-        ExchangeWriter.append(.events(events), in: version, to: &bytes)
-        let expected = version == .v1 ? Array(events.prefix(9)) : events
-        #expect(try ExchangeReader.reply(bytes.span) == .events(expected))
+        ExchangeWriter.append(.events(events), to: &bytes)
+        #expect(try ExchangeReader.reply(bytes.span) == .events(events))
     }
 
-    @Test(arguments: [StoreFormat.v1, .v2])
-    func `only format 2 has check results, sources and lasting tombstones`(format: StoreFormat)
-        throws
-    {
+    @Test func `the store has check results, sources and lasting tombstones`() throws {
         let content = InstanceContent(region: [], version: [], addrs: [[97]], metadata: [])
         let plain = Record.State(
             content: try #require(content), status: .up, registered: 1, upSince: 2)
@@ -49,17 +42,14 @@ import Testing
         state.source = Array(1...16)
         state.health = Health(.warning, reason: Reason(text: [114]), observer: [110], since: 8)
         lasting.isLasting = true
-        let records = [plain, state].map {
-            Record(key: cancel.key, version: 3, kind: .instance($0))
-        }
         var withPort = plain
         withPort.openPort = OpenPort(address: 0, source: Array(1...16))
-        let probed = Record(key: cancel.key, version: 3, kind: .instance(withPort))
-        let pairs = [(records[1], records[0]), (lasting, cancel), (probed, records[0])]
-        for (record, inFormat1) in pairs {
-            let bytes = StoredRecord.bytes(of: record, in: format)
-            let read = try StoredRecord.record(bytes, in: format, WireLimits())
-            #expect(read == (format == .v1 ? inFormat1 : record))
+        let records = [state, withPort].map {
+            Record(key: cancel.key, version: 3, kind: .instance($0))
+        }
+        for record in records + [lasting] {
+            let bytes = StoredRecord.bytes(of: record)
+            #expect(try StoredRecord.record(bytes, in: .v2, WireLimits()) == record)
         }
     }
 
@@ -68,7 +58,7 @@ import Testing
         let state = Record.State(
             content: try #require(content), status: .up, registered: 1, upSince: 2)
         let record = Record(key: cancel.key, version: 3, kind: .instance(state))
-        var fields = Array(StoredRecord.bytes(of: record, in: .v2).dropFirst(8))
+        var fields = Array(StoredRecord.bytes(of: record).dropFirst(8))
         fields.append(contentsOf: [12 << 3, 1])
         let checksum: UInt64 = ByteHash.common.wide(fields.span)
         var bytes: [UInt8] = []
@@ -79,7 +69,7 @@ import Testing
     }
 
     @Test func `a file with a crash report is refused`() {
-        let bytes = StoredRecord.bytes(of: crashReport, in: .v2)
+        let bytes = StoredRecord.bytes(of: crashReport)
         #expect(throws: Rejection.self) { try StoredRecord.record(bytes, in: .v2, WireLimits()) }
     }
 }

@@ -14,14 +14,9 @@ import Testing
         Exchange.eventSync([]), .eventSync([position, position]), .consumers(.app(app)),
         .consumers(.machines([])), .consumers(.machines([0, .max])),
     ])
-    func `a query is read as it was written, and is a ping in version 1`(query: Exchange) throws {
-        var (current, old): ([UInt8], [UInt8]) = ([], [])
-        ExchangeWriter.append(query, in: .v2, to: &current)
-        ExchangeWriter.append(query, in: .v1, to: &old)
-        let read = [
-            try ExchangeReader.exchange(current.span), try ExchangeReader.exchange(old.span),
-        ]
-        #expect(read == [query, .changes(Changes(isSameZone: true))])
+    func `a query is read as it was written`(query: Exchange) throws {
+        let bytes = ExchangeTests.written(query)
+        #expect(try ExchangeReader.exchange(bytes.span) == query)
     }
 
     private static var replies: [ExchangeReply] {
@@ -44,7 +39,7 @@ import Testing
         throws
     {
         var bytes: [UInt8] = []
-        ExchangeWriter.append(reply, in: .v2, to: &bytes)
+        ExchangeWriter.append(reply, to: &bytes)
         let read = try ExchangeReader.reply(bytes.span)
         #expect(read == reply)
         for count in bytes.indices {

@@ -11,19 +11,22 @@ import Testing
 
     private static let key = InstanceKey(packed: Bytes.hex(Bytes.key))
 
-    /// An instance with these bytes as content.
-    private func record(content: [UInt8], length: Int? = nil) -> [UInt8] {
-        let count = UInt32(truncatingIfNeeded: length ?? content.count)
-        let bytes = (0..<4).map { UInt8(truncatingIfNeeded: count >> (24 - 8 * UInt32($0))) }
-        return Bytes.hex(Bytes.key, Bytes.int(7), Bytes.int(0), "00 01", Bytes.int(1), Bytes.int(2))
-            + bytes + content
-    }
-
     /// Whether the content is taken, between two tombstones that always are.
     private func isTaken(_ content: [UInt8]) throws -> Bool {
-        let cancel = Bytes.hex(Bytes.key, Bytes.int(8), Bytes.int(0), "00 00")
-        let bytes =
-            Bytes.hex("01 01 00 00000000 00000003") + cancel + record(content: content) + cancel
+        let cancel = Record(key: Self.key, version: 8, kind: .cancelled)
+        var bytes = [Schema.version]
+        bytes.append(Schema.Request.changes) { out in
+            out.append(Schema.Changes.records) { RecordWriter.append(cancel, to: &$0) }
+            out.append(Schema.Changes.records) { out in
+                out.append(Schema.Record.key, bytes: Self.key.packed)
+                out.append(Schema.Record.version, fixed64: RecordVersion(7))
+                out.append(Schema.Record.instance) { out in
+                    out.append(Schema.Instance.status, varint: 1 as UInt64)
+                    out.append(Schema.Instance.content, bytes: content)
+                }
+            }
+            out.append(Schema.Changes.records) { RecordWriter.append(cancel, to: &$0) }
+        }
         guard case .changes(let changes) = try ExchangeReader.exchange(bytes.span) else {
             throw Rejection("not read as changes")
         }
@@ -53,17 +56,6 @@ import Testing
     func `a content is taken in its one packed form only`(digits: String) throws {
         #expect(try isTaken(Bytes.hex(Bytes.content)))
         #expect(try !isTaken(Bytes.hex(digits)))
-    }
-
-    @Test(arguments: [21, 0xFFFF_FFFF])
-    func `a content is no longer than its message`(length: Int) {
-        let bytes =
-            Bytes.hex("01 01 00 00000000 00000001")
-            + record(content: Bytes.hex(Bytes.content), length: length)
-        let sentence = "the replication message ends too early, after \(bytes.count) bytes"
-        #expect(throws: Rejection(sentence)) {
-            try ExchangeReader.exchange(bytes.span)
-        }
     }
 
     // MARK: Limits

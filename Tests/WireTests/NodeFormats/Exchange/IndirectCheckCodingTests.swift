@@ -4,7 +4,7 @@ import Testing
 
 @testable import DiscoveryWire
 
-/// What release 1.2 has added to version 2.
+/// Indirect checks, and what they add to a record.
 @Suite struct IndirectCheckCodingTests {
     private let key: InstanceKey
 
@@ -12,9 +12,9 @@ import Testing
         key = try #require(InstanceKey(env: [101], appid: [97], zone: [122], hostname: [104]))
     }
 
-    private func bytes(_ exchange: Exchange, in version: ExchangeVersion = .v2) -> [UInt8] {
+    private func bytes(_ exchange: Exchange) -> [UInt8] {
         var bytes: [UInt8] = []
-        ExchangeWriter.append(exchange, in: version, to: &bytes)
+        ExchangeWriter.append(exchange, to: &bytes)
         return bytes
     }
 
@@ -31,11 +31,6 @@ import Testing
         #expect(try ExchangeReader.exchange(written.span) == both)
     }
 
-    @Test func `version 1 is sent a ping instead`() throws {
-        let written = bytes(.checkRequests([IndirectCheckRequest(key: key, signature: 7)]), in: .v1)
-        #expect(try ExchangeReader.exchange(written.span) == .changes(Changes(isSameZone: true)))
-    }
-
     @Test func `responses have the bytes of the manual, and an unknown status says nothing`()
         throws
     {
@@ -43,7 +38,7 @@ import Testing
             statuses: [.timedOut, .passing], reason: Reason(text: [120]))
         response.request = 3
         var written: [UInt8] = []
-        ExchangeWriter.append(.checkResponses([response]), in: .v2, to: &written)
+        ExchangeWriter.append(.checkResponses([response]), to: &written)
         #expect(written == [2, 0x3A, 13, 0x0A, 11, 0x08, 3, 0x12, 2, 1, 4, 0x18, 1, 0x22, 1, 120])
         written[10] = 99
         response.statuses[1] = .unable
@@ -54,7 +49,7 @@ import Testing
         var response = IndirectCheckResponse(statuses: [.timedOut])
         response.isOfMassTimeout = true
         var written: [UInt8] = []
-        ExchangeWriter.append(.checkResponses([response]), in: .v2, to: &written)
+        ExchangeWriter.append(.checkResponses([response]), to: &written)
         #expect(try ExchangeReader.reply(written.span) == .checkResponses([response]))
     }
 
@@ -67,14 +62,14 @@ import Testing
         state.timeoutReport?.isOfMassTimeout = true
         state.openPort = OpenPort(address: 1, source: Array(1...19))
         let record = Record(key: key, version: 3, kind: .instance(state))
-        let stored = StoredRecord.bytes(of: record, in: .v2)
+        let stored = StoredRecord.bytes(of: record)
         #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)
     }
 
     @Test func `a response names the nodes that are missed`() throws {
         var (reply, written) = (ChangesReply(), [UInt8]())
         (reply.missed, reply.unreachableZones) = (["a:1", "b:2"], ["sh002"])
-        ExchangeWriter.append(.changes(reply), in: .v2, to: &written)
+        ExchangeWriter.append(.changes(reply), to: &written)
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }
 
@@ -89,7 +84,7 @@ import Testing
         var eviction = Record(key: key, version: 3, kind: .evicted)
         eviction.last = .instance(state)
         for record in [Record(key: key, version: 3, kind: .instance(state)), eviction] {
-            let stored = StoredRecord.bytes(of: record, in: .v2)
+            let stored = StoredRecord.bytes(of: record)
             #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)
         }
     }
@@ -107,19 +102,8 @@ import Testing
             state.actionVersions = ActionVersions(all: version)
             state.actionVersions?.isClientWaiting = version > 0
             let record = Record(key: key, version: 3, kind: .instance(state), age: 9)
-            let stored = StoredRecord.bytes(of: record, in: .v2)
+            let stored = StoredRecord.bytes(of: record)
             #expect(try StoredRecord.record(stored, in: .v2, WireLimits()) == record)
         }
-        // Earlier releases know one heartbeat, and are told the latest.
-        let record = Record(key: key, version: 3, kind: .instance(state), age: 9)
-        let earlier = StoredRecord.bytes(of: record, in: .v1)
-        #expect(try StoredRecord.record(earlier, in: .v1, WireLimits()).age == 0)
-    }
-
-    @Test(
-        arguments: [(nil, []), ("later", []), ("later, witness", .indirectChecks)]
-            as [(String?, Capabilities)])
-    func `unknown capabilities are skipped`(listed: String?, capabilities: Capabilities) {
-        #expect(CapabilitiesHeader.read(listed) == capabilities)
     }
 }

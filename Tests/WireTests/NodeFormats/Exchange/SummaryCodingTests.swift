@@ -13,7 +13,7 @@ struct SummaryCodingTests {
         let compare = Exchange.compare(digest: 1, rules: [2, 3], groups: groups)
         for request in [.zoneResults(notice), .zoneResults(query), compare] {
             var bytes: [UInt8] = []
-            ExchangeWriter.append(request, in: .v2, to: &bytes)
+            ExchangeWriter.append(request, to: &bytes)
             #expect(try ExchangeReader.exchange(bytes.span) == request)
         }
     }
@@ -28,7 +28,7 @@ struct SummaryCodingTests {
         (page.end.epoch, page.end.count) = (.max, 300)
         for reply in [ExchangeReply.zoneResults(page), .groups(groups, isComplete: true)] {
             var bytes: [UInt8] = []
-            ExchangeWriter.append(reply, in: .v2, to: &bytes)
+            ExchangeWriter.append(reply, to: &bytes)
             #expect(try ExchangeReader.reply(bytes.span) == reply)
         }
     }

@@ -162,9 +162,6 @@ private final class GreedyClient {
         let hosts = (10..<80).map { "&hostname=large-00000\($0)" }.joined()
         let apps = (100..<300).map { "many.0000\($0)" }.joined(separator: ",")
         let pairs = (0..<9_000).map { "\"k\($0)\":1" }.joined(separator: ",")
-        // A comparison of 2,048 parts in which the sender holds nothing.
-        let parts = (0..<2_048).flatMap { [UInt8($0 / 128), UInt8($0 % 128)] }
-        let entries = String(decoding: [1, 3, 0, 0, 8, 0] + parts + [0, 0, 0, 0], as: UTF8.self)
         let sameHost = String(repeating: "&hostname=large-0000000", count: hostsPerSet)
         return [
             register(app: "large", host: "large-{N}", metadataBytes: 50_000),
@@ -191,8 +188,18 @@ private final class GreedyClient {
             SDK.get("/prometheus/targets?appid=large&appid=many.{N}"),
             // As a node that it is not.
             register(app: "infra.discovery", host: "false-{N}"),
-            post("/discovery/exchange", type: "application/octet-stream", entries),
+            emptyBuckets,
         ]
+    }
+
+    /// An `entries` message about 2,048 buckets in which the sender holds nothing.
+    private static var emptyBuckets: RequestTemplate {
+        let buckets = (0..<2_048).flatMap { [0x80 | UInt8($0 % 128), UInt8($0 / 128)] }
+        // The version, and the tags and lengths of the two fields around these 4,096 bytes.
+        let body = [2, 0x1A, 0x83, 0x20, 0x0A, 0x80, 0x20] + buckets
+        return RequestTemplate(
+            "POST /discovery/exchange HTTP/1.1\r\nHost: h\r\nContent-Length: \(body.count)\r\n\r\n",
+            body: body)
     }
 
     private static func post(_ path: String, type: String, _ body: String) -> RequestTemplate {

@@ -110,9 +110,7 @@ package struct RequestReader: ~Copyable {
         case .registered: return (.examine(.registered(try requiredApp())), .plain)
         case .unchecked: return (.examine(.unchecked(try requiredApp())), .plain)
         case .search, .imported: throw Rejection("this route has a reader of its own")
-        case .exchange:
-            let version = try ExchangeReader.version(of: body)
-            return (.exchange(try ExchangeReader.exchange(body, limits), version), .plain)
+        case .exchange: return (.exchange(try ExchangeReader.exchange(body, limits)), .plain)
         }
     }
 

@@ -52,7 +52,7 @@ package enum ResponseWriter {
         case .examined(.instances(let instances)): appendAsRegistered(instances, to: &out)
         case .examined(.edit(let key, let before, let after)):
             append(data: API.Edit(of: key, before: before, after: after), to: &out)
-        case .exchanged(let reply, let version): ExchangeWriter.append(reply, in: version, to: &out)
+        case .exchanged(let reply): ExchangeWriter.append(reply, to: &out)
         case .refused(let refusal, let message): append(refusal, message, to: &out)
         case .catalog, .inspection, .status:
             preconditionFailure("no route of this API asks for that")

@@ -2,14 +2,19 @@ package import DiscoveryCore
 
 /// The header by which nodes of this project recognise each other, in requests and in answers:
 /// `Discovery-Node: 1 00c0ffee00c0ffee`, a digit and the `NodeID`.
-///
-/// Release 1.0 takes a node with another digit than 1 for a bilibili node, and then sends it no
-/// drains. So the digit is always written as 1, and never decides anything here: `VersionsHeader`
-/// does.
 package enum NodeHeader {
     package static let name = "Discovery-Node"
     private static let prefix = "1 "
     private static let digits = 16
+
+    /// The headers by which a response shows that its node has the replication protocol. A node of
+    /// release 1.6 takes a peer without the last two for an older one; this release reads neither.
+    package static func identity(_ node: NodeID) -> [(String, String)] {
+        [
+            (name, value(node)), ("Discovery-Exchange", "\(Schema.version)"),
+            ("Discovery-Capabilities", "witness, traffic, shaping, compact, summary"),
+        ]
+    }
 
     package static func value(_ node: NodeID) -> String {
         let text = String(node.rawValue, radix: 16)

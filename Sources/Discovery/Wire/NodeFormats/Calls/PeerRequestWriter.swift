@@ -26,7 +26,7 @@ package enum PeerRequestWriter {
         case .nodes: get(.nodes)
         case .fetchAll: get(.fetchAll)
         case .write(let write): post(write)
-        case .exchange(let exchange, let version): post(exchange, version)
+        case .exchange(let exchange): post(exchange)
         }
     }
 
@@ -38,9 +38,9 @@ package enum PeerRequestWriter {
         PeerMessage(isPost: true, target: route.path, contentType: type, body: body)
     }
 
-    private static func post(_ exchange: Exchange, _ version: ExchangeVersion) -> PeerMessage {
+    private static func post(_ exchange: Exchange) -> PeerMessage {
         var body: [UInt8] = []
-        ExchangeWriter.append(exchange, in: version, to: &body)
+        ExchangeWriter.append(exchange, to: &body)
         return post(.exchange, exchangeType, body)
     }
 

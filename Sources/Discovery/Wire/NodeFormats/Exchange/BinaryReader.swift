@@ -1,10 +1,7 @@
 import DiscoveryCore
 
-/// Reads the bytes of an exchange from front to back. The reader holds only a position, and the
-/// caller lends the bytes to each call.
-///
-/// Reading ends, whatever the bytes are: each step consumes bytes or throws, and no list gets more
-/// room than the rest of the bytes could fill.
+/// Reads packed keys, and the fixed fields of store format 1, from front to back. The reader holds
+/// only a position, and the caller lends the bytes to each call.
 struct BinaryReader {
     private(set) var position = 0
 
@@ -22,31 +19,9 @@ struct BinaryReader {
         return value
     }
 
-    mutating func flag(_ bytes: Span<UInt8>) throws(Rejection) -> Bool {
-        let byte = try number(UInt8.self, bytes)
-        guard byte <= 1 else {
-            throw Rejection("a flag of the replication message must be 0 or 1, got \(byte)")
-        }
-        return byte == 1
-    }
-
     /// Reads a duration. A negative one counts as 0, because it would make a lease longer.
     mutating func duration(_ bytes: Span<UInt8>) throws(Rejection) -> TimeSpan {
         TimeSpan(nanoseconds: max(0, try number(Int64.self, bytes)))
-    }
-
-    /// Reads how many `things` follow. Each of them has at least `bytesMin` bytes.
-    mutating func count(
-        of things: StaticString, bytesMin: Int, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> Int {
-        let count = Int(try number(UInt32.self, bytes))
-        let rest = bytes.count - position
-        guard count <= rest / bytesMin else {
-            throw Rejection(
-                "the replication message announces \(count) \(things), but has only "
-                    + "\(rest) bytes left")
-        }
-        return count
     }
 
     /// Skips that many bytes and returns their range.
@@ -72,7 +47,7 @@ struct BinaryReader {
             let field = try skip(length, bytes)
             guard KeyField.isSound(bytes.extracting(field)) else {
                 throw Rejection(
-                    "a name in the replication message is empty, not UTF-8 or not printable")
+                    "a name in a key is empty, not UTF-8 or not printable")
             }
         }
         return start..<position
@@ -80,14 +55,14 @@ struct BinaryReader {
 
     func end(_ bytes: Span<UInt8>) throws(Rejection) {
         guard position == bytes.count else {
-            throw Rejection("the replication message has \(bytes.count - position) bytes too many")
+            throw Rejection("the key or record has \(bytes.count - position) bytes too many")
         }
     }
 
     @inline(__always)
     private func need(_ count: Int, _ bytes: Span<UInt8>) throws(Rejection) {
         guard bytes.count &- position >= count else {
-            throw Rejection("the replication message ends too early, after \(bytes.count) bytes")
+            throw Rejection("the key or record ends too early, after \(bytes.count) bytes")
         }
     }
 }

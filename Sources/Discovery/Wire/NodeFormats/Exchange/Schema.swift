@@ -3,7 +3,10 @@
 /// Released nodes and their files depend on these numbers: add fields, but never change one or use
 /// its number again. ../FORMAT.md has the types, and docs/internals/replication.md has the
 /// rules for adding.
-enum Schema {
+package enum Schema {
+    /// The first byte of every message.
+    package static let version: UInt8 = 2
+
     enum Request: UInt8, ProtobufField {
         case changes = 1
         case compare = 2

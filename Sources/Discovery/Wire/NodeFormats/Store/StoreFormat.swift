@@ -3,7 +3,7 @@
 /// Format 2 takes further fields, kinds of records and tables without a new number, because its
 /// readers leave alone what they do not know.
 package enum StoreFormat: Int64, CaseIterable, Sendable {
-    /// Fixed fields. The only format of release 1.0.
+    /// Fixed fields. A node only reads this format, and migrates it.
     case v1 = 1
     /// Numbered fields.
     case v2 = 2

@@ -1,19 +1,14 @@
 package import DiscoveryCore
 
-/// A record as the bytes of a file: a checksum of 8 bytes, then the record. Format N encodes it as
-/// version N of the replication protocol does, and format 1 puts the byte 01 before it.
+/// A record as the bytes of a file: a checksum of 8 bytes, then the record. Format 2 encodes it as
+/// the replication protocol does.
 package enum StoredRecord {
-    package static func bytes(of record: Record, in format: StoreFormat) -> [UInt8] {
+    package static func bytes(of record: Record) -> [UInt8] {
         let checksumCount = MemoryLayout<UInt64>.size
         var bytes: [UInt8] = []
         bytes.reserveCapacity(256)
         bytes.append(fixed64: 0)
-        switch format {
-        case .v1:
-            bytes.append(1)
-            Version1Writer.append(record, &bytes)
-        case .v2: RecordWriter.append(record, to: &bytes)
-        }
+        RecordWriter.append(record, to: &bytes)
         let checksum = ByteHash.common.wide(bytes.span.extracting(checksumCount...))
         for index in 0..<checksumCount {
             bytes[index] = UInt8(truncatingIfNeeded: checksum >> (56 - 8 * index))
@@ -21,7 +16,7 @@ package enum StoredRecord {
         return bytes
     }
 
-    /// Throws if the bytes are not what `bytes(of:in:)` has written, or if the record breaks the
+    /// Throws if the bytes are not a whole record of the format, or if the record breaks the
     /// limits of this node, which may have been others before.
     package static func record(
         _ bytes: [UInt8], in format: StoreFormat, _ limits: WireLimits
@@ -33,7 +28,7 @@ package enum StoredRecord {
             throw Rejection("the record is damaged")
         }
         return switch format {
-        case .v1: try Version1Reader.storedRecord(content, limits).whole()
+        case .v1: try Format1Reader.record(content, limits).whole()
         case .v2: try RecordReader.record(ProtobufReader(content.indices), content, limits).whole()
         }
     }
@@ -41,13 +36,10 @@ package enum StoredRecord {
 
 /// An event as the bytes of a file.
 package enum StoredEvent {
-    package static func bytes(of event: Event, in format: StoreFormat) -> [UInt8] {
+    package static func bytes(of event: Event) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(256)
-        switch format {
-        case .v1: Version1Writer.append(event, &bytes)
-        case .v2: RecordWriter.append(event, to: &bytes)
-        }
+        RecordWriter.append(event, to: &bytes)
         return bytes
     }
 
@@ -56,7 +48,7 @@ package enum StoredEvent {
         _ bytes: [UInt8], in format: StoreFormat
     ) throws(Rejection) -> Event? {
         switch format {
-        case .v1: try Version1Reader.storedEvent(bytes.span)
+        case .v1: try Format1Reader.event(bytes.span)
         case .v2: try RecordReader.event(ProtobufReader(bytes.indices), bytes.span)
         }
     }

@@ -5,8 +5,8 @@ import Testing
 @testable import DiscoveryCore
 @testable import DiscoveryWire
 
-/// The bytes of protocol version 2, and what this release makes of those of a later one.
-@Suite struct Version2Tests {
+/// The bytes of the replication protocol, and what this release makes of those of a later one.
+@Suite struct ExchangeBytesTests {
     private typealias Bytes = ExchangeTests
     private static let key = InstanceKey(packed: Bytes.hex(Bytes.key))
     private static let keyField = "0a0a" + Bytes.key
@@ -55,7 +55,7 @@ import Testing
             (.events(query), Bytes.hex("02 2212 0a04 01650161 120168 19", Self.seven)),
         ]
         for (exchange, expected) in table {
-            #expect(Bytes.written(exchange, in: .v2) == expected)
+            #expect(Bytes.written(exchange) == expected)
             #expect(try ExchangeReader.exchange(expected.span) == exchange)
         }
     }
@@ -95,7 +95,7 @@ import Testing
             ),
         ]
         for (reply, expected) in table {
-            #expect(Bytes.written(reply, in: .v2) == expected)
+            #expect(Bytes.written(reply) == expected)
             #expect(try ExchangeReader.reply(expected.span) == reply)
         }
     }
@@ -105,10 +105,10 @@ import Testing
         var values = RandomValues(seed: FuzzTests.seed)
         for _ in 0..<500 {
             let exchange = values.exchange()
-            let request = LaterRelease.grow(request: Bytes.written(exchange, in: .v2))
+            let request = LaterRelease.grow(request: Bytes.written(exchange))
             #expect(try ExchangeReader.exchange(request.span) == exchange)
             var reply = values.reply()
-            let response = LaterRelease.grow(response: Bytes.written(reply, in: .v2))
+            let response = LaterRelease.grow(response: Bytes.written(reply))
             if case .digests(let digests, let isComplete) = reply {
                 reply = .digests(digests + [LaterRelease.furtherDigest], isComplete: isComplete)
             }
@@ -129,7 +129,7 @@ import Testing
         changes.records = [
             .instance(.init(content: content, status: .up, registered: 7, upSince: 7)), .cancelled,
         ].map(Self.record)
-        let bytes = Bytes.written(.changes(changes), in: .v2)
+        let bytes = Bytes.written(.changes(changes))
         var limits = WireLimits()
         limits.addrsMax = 0
         changes.records.removeFirst()
@@ -146,10 +146,10 @@ import Testing
         ("02 0801", "field 1 of a message has the wrong wire type 0"),
         ("02 1a05 0a03 808004", "field 1 of a message is too large: 65536"),
         ("02 1a04 0a02 0101", "the replication message names a part twice"),
-        ("02 0a04 1a02 3200", "the replication message ends too early, after 0 bytes"),
+        ("02 0a04 1a02 3200", "the key or record ends too early, after 0 bytes"),
         (
             "02 0a0e 120c 0a0a 03640a76 0161 017a 0168",
-            "a name in the replication message is empty, not UTF-8"
+            "a name in a key is empty, not UTF-8"
         ),
     ])
     func `a malformed request is refused with its cause`(digits: String, message: String) {
@@ -158,14 +158,35 @@ import Testing
         #expect(error?.message.hasPrefix(message) == true, "\(String(describing: error))")
     }
 
+    @Test(arguments: [
+        "00 0161 027a7a 0168 00", "03646576 0161 017a 017f", "03646576 0161 017a 0100",
+        "03646576 0161 017a 01c3", "03646576 01ff 017a 0168", "0164 0161 03eda080 0168",
+    ])
+    func `names are held to the rules of a registration`(key: String) {
+        let count = UInt8(Bytes.hex(key).count)
+        // The key in a renewal, a record and an entry; and in what a response refuses and wants.
+        func message(_ outer: UInt8, _ inner: UInt8) -> [UInt8] {
+            let cancelled = "3200"
+            return [2, outer, count + 6, inner, count + 4, 0x0A, count] + Bytes.hex(key, cancelled)
+        }
+        let sentence = "a name in a key is empty, not UTF-8 or not printable"
+        for bytes in [message(0x0A, 0x12), message(0x0A, 0x1A), message(0x1A, 0x12)] {
+            let error = #expect(throws: Rejection.self) { try ExchangeReader.exchange(bytes.span) }
+            #expect(error?.message == sentence)
+        }
+        for bytes in [message(0x0A, 0x22), message(0x22, 0x12)] {
+            let error = #expect(throws: Rejection.self) { try ExchangeReader.reply(bytes.span) }
+            #expect(error?.message == sentence)
+        }
+    }
+
     /// A cut character would make the reader refuse the whole message.
-    @Test(arguments: ExchangeVersion.allCases)
-    func `a long text is cut between two characters`(version: ExchangeVersion) throws {
+    @Test func `a long text is cut between two characters`() throws {
         func events(_ count: Int) -> ExchangeReply {
             let text = bytes(String(repeating: "é", count: count))
             return .events([Event(kind: .refused, key: Self.key, version: 1, time: 2, text: text)])
         }
-        let written = Bytes.written(events(200), in: version)
+        let written = Bytes.written(events(200))
         #expect(try ExchangeReader.reply(written.span) == events(127))
     }
 }
