@@ -103,6 +103,37 @@ extension SideBySideTests {
             #expect(try group[0].comesToHaveNoProblem())
         }
 
+        /// A bilibili node has versions of its own, and sends no header.
+        @Test(arguments: [
+            ("1.5.0", true, true), ("1.6.0", true, false), ("1.10.0", true, false),
+            ("1.2.0", false, false),
+        ])
+        func `a peer of a release before 1_6 is a problem`(
+            version: String, hasHeader: Bool, isTooOld: Bool
+        ) throws {
+            let header = "Discovery-Node: 1 00c0ffee00c0ffee"
+            let peer = try BilibiliPeer(headers: hasHeader ? [header] : [])
+            // A refusal for overload counts as a response.
+            peer.answer { $0.route == "exchange" ? #"{"code":-503}"# : nil }
+            let port = try ReservedPort()
+            let seats = [
+                NodeGroup.Seat(name: "node1", zone: "sh001", port: port, address: port.address),
+                NodeGroup.Seat(name: "node2", zone: "sh001", port: port, address: peer.address),
+            ]
+            let group = try NodeGroup(seats, starts: false) {
+                NodeGroup.settings(of: $0, among: seats)
+            }
+            let node = try group.start(0)
+            let own = [
+                ("appid", "infra.discovery"), ("addrs", "http://\(peer.address)"),
+                ("version", version),
+            ]
+            #expect(try node.register("node2", own).code == 0)
+            #expect(try eventually { try node.peerMetric("up", seats[1]) == 1 })
+            let problem = "peer_too_old node2 (\(peer.address))"
+            #expect(try node.problems().contains(problem) == isTooOld)
+        }
+
         @Test(arguments: ["auth.file", "its configuration file"])
         func `no restart is approved while a node would not start`(file: String) throws {
             let folder = try TemporaryFolder()

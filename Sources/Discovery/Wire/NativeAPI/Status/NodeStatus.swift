@@ -7,7 +7,7 @@ package struct NodeStatus: Sendable {
         package let entry: NodeEntry
         /// Nil for a seed that this process has never seen registered.
         package let name: String?
-        let version: String
+        package let version: String
         /// Nil for the responding node.
         package let link: PeerReport?
 

@@ -24,6 +24,10 @@ package struct Problem: Equatable, Sendable {
         /// - Forbids a restart: yes
         /// - Remedy: Compare `cluster.token`, the env and the release.
         case peerRefusing = "peer_refusing"
+        /// A peer runs a release before 1.6, which may lose records or miss heartbeats.
+        /// - Severity: critical
+        /// - Remedy: Upgrade the peer.
+        case peerTooOld = "peer_too_old"
         /// The node refuses the writes of a bilibili node.
         /// - Severity: critical, or warning if the peer has a host name
         /// - Forbids a restart: if critical
@@ -131,6 +135,7 @@ package struct Problem: Equatable, Sendable {
             case .nameTaken: "each node has its own name"
             case .peerUnreachable: "the peer responds, or is neither a seed nor registered"
             case .peerRefusing: "the peer accepts a message"
+            case .peerTooOld: "the peer runs release 1.6 or later, or has left"
             case .peerRefused: "the node has refused no such write for 45 s"
             case .peerUnsteady, .packetLoss: "the link has recovered"
             case .peerBehind: "the nodes have caught up"
