@@ -4,7 +4,7 @@ enum CoreRules {
 
     /// A folder may use only those before it.
     static let folders = [
-        "Support", "State", "Views", "Traffic", "Messages", "Registry", "Compat", "Leases",
+        "Support", "State", "Views", "Traffic", "Messages", "Registry", "Bilibili", "Leases",
         "Health", "Records", "Watch", "Cluster", "Persistence", "Events", "Consumers", "Node",
     ]
 

@@ -178,7 +178,7 @@ private func leases(slots: UInt32) -> Leases {
         var draft = registry("a")[0].draft
         draft.conditions.crash = Health(.critical, reason: .none, observer: [], since: 1)
         func isOut(_ registry: Registry, hasPeer: Bool = true) -> Bool {
-            LegacyPeers.projectsOut(draft, at: 0, registry, hasPeer: hasPeer)
+            BilibiliPeers.projectsOut(draft, at: 0, registry, hasPeer: hasPeer)
         }
         #expect(!isOut(registry("a")) && isOut(registry("a", "b")))
         #expect(!isOut(registry("a", "b"), hasPeer: false))

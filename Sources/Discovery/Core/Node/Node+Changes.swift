@@ -22,8 +22,8 @@ extension Node {
         case version(RecordVersion)
         /// The same write, at the time when it was really made.
         case redated(Redating)
-        /// bilibili nodes are to take the instance anew; see `LegacyPeers`.
-        case reissue(for: LegacyPeers.Cause)
+        /// bilibili nodes are to take the instance anew; see `BilibiliPeers`.
+        case reissue(for: BilibiliPeers.Cause)
 
         var isOfReview: Bool {
             switch self {
@@ -66,11 +66,11 @@ extension Node {
             }
             draft.projection.isOut =
                 old.isCritical
-                && LegacyPeers.projectsOut(
+                && BilibiliPeers.projectsOut(
                     draft, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
         case .drain(let isOn):
             draft.conditions.isDrained = isOn
-            legacy.reissue(
+            bilibili.reissue(
                 &draft, for: .action, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
         case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
         case .check(let health, let isPastRemoveAfter, _):
@@ -84,8 +84,8 @@ extension Node {
         case .start(let time): draft.servingSince = time
         case .exclusion(let rule):
             draft.conditions.exclusion = rule
-            if legacy.marksDrains {
-                legacy.reissue(
+            if bilibili.marksDrains {
+                bilibili.reissue(
                     &draft, for: .action, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
             }
         case .version(let version): draft.version = version
@@ -95,13 +95,14 @@ extension Node {
             draft.upSince = redating.corrected(old.upSince)
             draft.servingSince = redating.corrected(old.servingSince)
         case .reissue(let cause):
-            legacy.reissue(&draft, for: cause, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
+            bilibili.reissue(
+                &draft, for: cause, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
         }
         // No review has kept the weight of an unlisted instance up to date.
         if old.isUnlisted { draft.conditions.weight = provisionalWeight(of: draft, in: app, step) }
         draft.conditions.liveness = liveness(of: slot, draft.conditions, at: step.now)
         followStart(of: &draft, at: slot, by: change, in: step)
-        legacy.annotate(&draft, registry.traffic.rules)
+        bilibili.annotate(&draft, registry.traffic.rules)
         return Instance(draft)
     }
 }

@@ -111,7 +111,7 @@ extension Node {
                 if new.isUnlisted { watches.prune(app, &registry) }
             }
             if old.projection.isOut
-                || LegacyPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer)
+                || BilibiliPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer)
             {
                 consequences.append(.projection(slot))
             }
@@ -147,7 +147,7 @@ extension Node {
         draft.conditions.exclusion = registry.exclusion(of: record.key, spec.content, in: app)
         draft.conditions.awaitsTraffic = !draft.conditions.isEmpty && awaitsTraffic(draft)
         draft.conditions.weight = provisionalWeight(of: draft, in: app, step)
-        legacy.annotate(&draft, registry.traffic.rules)
+        bilibili.annotate(&draft, registry.traffic.rules)
         let slot = registry.insert(
             Instance(draft), app: app, renewed: step.wall - record.age)
         reviews.noteChange(of: slot, in: app, at: step.now)

@@ -128,7 +128,7 @@ extension Node {
                 if checks.entries.ttlCount > 0, !cluster.withholdingPeers.isEmpty {
                     ttlSweep.begin(count: checks.entries.entries.count)
                 }
-                reviewLegacyPeers(in: &step)
+                reviewBilibiliPeers(in: &step)
             }
             checks.advance(leases.heartbeats, in: &step)
         }

@@ -88,7 +88,7 @@ extension Node {
     }
 
     private mutating func noteTaken(_ key: InstanceKey, from peer: PeerIndex, in step: inout Step) {
-        if cluster.isBilibili(peer) { overruleLegacyWrite(of: key, in: &step) }
+        if cluster.isBilibili(peer) { overruleBilibiliWrite(of: key, in: &step) }
     }
 
     // MARK: Responses of peers
@@ -116,7 +116,7 @@ extension Node {
         }
         guard contact.hasResponded else { return }
         beginHistoryIfFirst(at: step.wall)
-        if hasHealthWork { legacy.note(areKnown: cluster.hasBilibiliPeer) }
+        if hasHealthWork { bilibili.note(areKnown: cluster.hasBilibiliPeer) }
         if cluster.isBilibili(peer) { beginMarkingDrains(in: &step) }
         if case .answered(.changes(let response)) = reply.outcome, response.lacksRemovals {
             cluster.sendTombstones(to: peer, removals)

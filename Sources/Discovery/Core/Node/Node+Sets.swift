@@ -123,7 +123,7 @@ extension Node {
         if !request.sender.isClient, request.version > .zero {
             record.version = request.version
             guard case .taken = merge(record, in: &step) else { return nil }
-            overruleLegacyWrite(of: record.key, in: &step)
+            overruleBilibiliWrite(of: record.key, in: &step)
             // The relaying node keeps its mark, which would overrule a status 2 that was set there.
             if old.isCritical, plan.spec.status == .waiting {
                 commit(.reissue(for: .health), to: slot, in: &step)

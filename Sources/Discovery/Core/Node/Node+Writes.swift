@@ -11,7 +11,7 @@ extension Node {
             // The relaying node does not say when it got the client's heartbeat, so the same
             // version renews nothing.
             if case .taken = merged {
-                overruleLegacyWrite(of: record.key, in: &step)
+                overruleBilibiliWrite(of: record.key, in: &step)
                 cluster.replicate([record.key], from: registration.sender, at: step.now)
             }
             return step.respond(to: id, .done)

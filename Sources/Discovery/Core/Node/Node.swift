@@ -13,7 +13,7 @@ package struct Node {
     var removals: Removals
     /// Empty between commits.
     var consequences = Queue<Consequence>()
-    var legacy = LegacyPeers()
+    var bilibili = BilibiliPeers()
     var leases: Leases
     var successors: SuccessorDetector
     var pauses: PauseDetector
@@ -234,7 +234,7 @@ package struct Node {
         if !feed.isIdle { due = earlier(due, feed.nextDue(eventCount: eventCount)) }
         if hasHealthWork { due = earlier(due, checks.nextDue) }
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
-        due = earlier(earlier(due, reviews.nextDue), earlier(legacy.nextDue, own.nextDue))
+        due = earlier(earlier(due, reviews.nextDue), earlier(bilibili.nextDue, own.nextDue))
         due = earlier(due, earlier(registry.traffic.rules.nextEnd, lostZones.nextDue))
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }

@@ -18,7 +18,7 @@ package final class Instance: Sendable {
     }
 
     /// How conditions are expressed to bilibili nodes, which know only status and metadata.
-    /// `Compat/` decides that.
+    /// `Bilibili/` decides that.
     struct Projection: Equatable {
         /// Whether peers are sent `shown` and status 2 in place of the spec.
         var isOut = false

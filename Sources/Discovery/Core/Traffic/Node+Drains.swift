@@ -54,7 +54,7 @@ extension Node {
             step.record(.drainEnded, key, version: drain.version)
         }
         prolongIfNeeded(drain, in: &step)
-        if registry.traffic.rules.drain(of: key) == nil { legacy.forgetDrain(of: key) }
+        if registry.traffic.rules.drain(of: key) == nil { bilibili.forgetDrain(of: key) }
     }
 
     /// Remembers a drain beyond its lifetime if a peer may have missed it. That peer may hold an
@@ -91,7 +91,7 @@ extension Node {
         guard let slot = registry.find(key) else { return }
         let (held, isOn) = (registry[slot], registry.traffic.rules.isDrained(key))
         // A new drain of a drained instance changes the `DrainMark` that bilibili nodes get.
-        if held.isDrained == isOn, legacy.isAnnotated(held, registry.traffic.rules) { return }
+        if held.isDrained == isOn, bilibili.isAnnotated(held, registry.traffic.rules) { return }
         commit(.drain(isOn: isOn), to: slot, in: &step)
     }
 

@@ -133,8 +133,8 @@ extension Node {
             cohort: Cohort(
                 of: instance, in: zone, review.shaping, review.exclusions, at: review.wall),
             exclusion: instance.exclusion, weight: instance.shapedWeight,
-            lacksMark: legacy.marksDrains && instance.exclusion != nil
-                && LegacyPeers.lacksMark(instance))
+            lacksMark: bilibili.marksDrains && instance.exclusion != nil
+                && BilibiliPeers.lacksMark(instance))
     }
 
     private mutating func plan(_ review: inout AppReview, _ app: AppIndex, in step: inout Step) {

@@ -10,7 +10,7 @@
 ///
 /// An evacuated instance without heartbeats stays listed at a bilibili node that was unreachable in
 /// the evacuation's first two minutes.
-struct LegacyPeers {
+struct BilibiliPeers {
     /// Which condition of an instance has changed.
     enum Cause {
         /// A drain or an evacuation.

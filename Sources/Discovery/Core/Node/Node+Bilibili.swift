@@ -1,30 +1,31 @@
-/// Commits what `Compat/` decides for bilibili nodes.
+/// Commits what `Bilibili/` decides for bilibili nodes.
 extension Node {
     /// Called when an app has changed. `commitConsequences` must follow.
     mutating func reissueOutdated(in app: AppIndex, in step: inout Step) {
         if registry.traffic.rules.hasDrains {
-            for slot in legacy.outdatedDrains(in: app, registry, hasPeer: cluster.hasBilibiliPeer) {
+            for slot in bilibili.outdatedDrains(in: app, registry, hasPeer: cluster.hasBilibiliPeer)
+            {
                 apply(.reissue(for: .action), to: slot, in: &step)
             }
         }
         guard hasHealthWork,
-            !crashes.reports.isEmpty || checks.entries.criticalCount > 0 || legacy.hasEmptyApps
+            !crashes.reports.isEmpty || checks.entries.criticalCount > 0 || bilibili.hasEmptyApps
         else { return }
-        for slot in legacy.outdatedHealth(in: app, registry, hasPeer: cluster.hasBilibiliPeer) {
+        for slot in bilibili.outdatedHealth(in: app, registry, hasPeer: cluster.hasBilibiliPeer) {
             apply(.reissue(for: .health), to: slot, in: &step)
         }
     }
 
     /// Called when a write from a bilibili node has been taken.
-    mutating func overruleLegacyWrite(of key: InstanceKey, in step: inout Step) {
+    mutating func overruleBilibiliWrite(of key: InstanceKey, in step: inout Step) {
         if let slot = registry.find(key) { overrule(slot, in: &step) }
         if key.isOfNode { reissueLastInstances(in: &step) }
     }
 
     /// A bilibili node registers itself when it has read `fetch/all`. That route shows an app's
-    /// last instances as out of traffic, which such a node must not hold; see `LegacyPeers`.
+    /// last instances as out of traffic, which such a node must not hold; see `BilibiliPeers`.
     private mutating func reissueLastInstances(in step: inout Step) {
-        for slot in legacy.criticalInstancesOfEmptyApps(registry) {
+        for slot in bilibili.criticalInstancesOfEmptyApps(registry) {
             commit(.reissue(for: .health), to: slot, in: &step)
         }
         for drain in registry.traffic.rules.drains {
@@ -37,9 +38,9 @@ extension Node {
 
     private mutating func overrule(_ slot: Slot, in step: inout Step) {
         let held = registry[slot]
-        guard LegacyPeers.needsOverruling(held) else { return }
+        guard BilibiliPeers.needsOverruling(held) else { return }
         commit(.reissue(for: .action), to: slot, in: &step)
-        legacy.noteOverruled(held.key, at: step.now)
+        bilibili.noteOverruled(held.key, at: step.now)
     }
 
     /// Called when a bilibili node has renewed another version. With a drain or an evacuation, this
@@ -55,13 +56,13 @@ extension Node {
     }
 
     mutating func repeatOverrulings(in step: inout Step) {
-        while let key = legacy.nextRepeat(at: step.now) {
+        while let key = bilibili.nextRepeat(at: step.now) {
             cluster.replicateToBilibili(key, at: step.now)
         }
     }
 
     mutating func beginMarkingDrains(in step: inout Step) {
-        guard legacy.beginMarkingDrains() else { return }
+        guard bilibili.beginMarkingDrains() else { return }
         for drain in registry.traffic.rules.drains {
             applyDrain(of: drain.record.key.instance, in: &step)
         }
@@ -69,16 +70,16 @@ extension Node {
     }
 
     /// Called once a second while there is health work.
-    mutating func reviewLegacyPeers(in step: inout Step) {
-        legacy.note(areKnown: cluster.hasBilibiliPeer)
-        for slot in legacy.takeComingOrGoing() ? crashes.reports.slots + checks.slots : [] {
-            if LegacyPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer) {
+    mutating func reviewBilibiliPeers(in step: inout Step) {
+        bilibili.note(areKnown: cluster.hasBilibiliPeer)
+        for slot in bilibili.takeComingOrGoing() ? crashes.reports.slots + checks.slots : [] {
+            if BilibiliPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer) {
                 commit(.reissue(for: .health), to: slot, in: &step)
             }
             consequences.append(.projections(registry.app(of: slot)))
             commitConsequences(in: &step)
         }
-        guard legacy.takeRenewalsDue(lease: settings.lease, at: step.now) else { return }
+        guard bilibili.takeRenewalsDue(lease: settings.lease, at: step.now) else { return }
         cluster.renewAtBilibili(leases.unrenewed, at: step.now)
     }
 
