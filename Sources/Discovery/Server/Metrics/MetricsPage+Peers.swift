@@ -57,10 +57,9 @@ extension MetricsPage {
                 help: "Time since the peer's last response. Up to 10,000 is normal.",
                 labels: labels, Int(age / TimeSpan.millisecond))
         }
-        // No action is held back, but released series stay.
         let queues = [
             ("write", peer.writesQueued), ("renewal", peer.renewalsQueued),
-            ("resend", peer.resendsQueued), ("action", 0),
+            ("resend", peer.resendsQueued),
         ]
         for (kind, count) in queues {
             text.gauge(
