@@ -269,17 +269,6 @@ extension Check {
         if kind == .tcp, url.path.count > 1 { throw Malformed("a tcp check has no path") }
         if kind == .tcp { return }
         let slash = url.path.first == UInt8(ascii: "/") ? "" : "/"
-        path = slash + Self.escaping(url.path) { !(0x21..<0x7F).contains($0) }
-    }
-
-    /// Percent-encoding. The bytes that stay must be UTF-8.
-    package static func escaping(_ text: some Sequence<UInt8>, where escapes: (UInt8) -> Bool)
-        -> String
-    {
-        let digits = Array("0123456789ABCDEF".utf8)
-        let bytes = text.flatMap {
-            escapes($0) ? [UInt8(ascii: "%"), digits[Int($0 >> 4)], digits[Int($0 & 15)]] : [$0]
-        }
-        return String(decoding: bytes, as: UTF8.self)
+        path = slash + Percent.encoded(url.path) { !(0x21..<0x7F).contains($0) }
     }
 }

@@ -19,6 +19,7 @@ package enum TextPlace {
         guard let first = String(decoding: rest, as: UTF8.self).unicodeScalars.first else {
             return "the end of the text"
         }
+        if rest.span.firstInvalidUTF8 == 0 { return "bytes that are not UTF-8" }
         if first == "\n" || first == "\r" { return "a line end" }
         if first.properties.isWhitespace || Message.shown("\(first)") != "\(first)" {
             let digits = String(first.value, radix: 16, uppercase: true)

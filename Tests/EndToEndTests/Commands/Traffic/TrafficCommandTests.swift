@@ -165,7 +165,7 @@ extension SideBySideTests {
                 #expect(try run(line, node, code: code).contains(cause), "\(line)")
             }
             for (more, cause) in [
-                ("dryrun=true", "did you mean dry_run"), ("dry_run=yes", "true or false"),
+                ("dryrun=true", "no parameter dryrun"), ("dry_run=yes", "true or false"),
                 ("dry_run", "true or false"), ("machine=", "machine is empty"),
                 ("env=dev", "all envs"),
             ] {

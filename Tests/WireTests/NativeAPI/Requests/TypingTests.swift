@@ -35,29 +35,32 @@ import Testing
     @Test(arguments: [
         (
             Route.register, key + "&status=1&addr=x",
-            "there is no parameter addr, did you mean addrs?"
+            "there is no parameter addr"
         ),
         (.register, key + "&addrs=x&status=UP", "status must be 1 (up) or 2 (waiting), got UP"),
-        (.register, key + "&addrs=x&status=1\n", "line break, which is part of its last value"),
-        (.register, #"{"zone":"z"}"#, "which needs Content-Type: application/json"),
-        (.set, key + "&stauts=2", "there is no parameter stauts, did you mean status?"),
-        (.drain, key + "&Seconds=5&reason=x", "no parameter Seconds, did you mean seconds?"),
+        (.register, key + "&addrs=x&status=1\n", "status must be 1 (up) or 2 (waiting), got 1?"),
+        (.register, #"{"zone":"z"}"#, "JSON needs Content-Type: application/json"),
+        (.set, key + "&stauts=2", "there is no parameter stauts"),
+        (.set, key + "&the_status_of_this_host=2", "no parameter ...tus_of_this_host"),
+        (.drain, key + "&Seconds=5&reason=x", "no parameter Seconds"),
     ])
-    func `a rejection names the slip`(route: Route, body: String, end: String) {
+    func `a rejection names its cause`(route: Route, body: String, end: String) {
         let request = Request(route, body: body, type: "application/x-www-form-urlencoded")
         #expect(refusal(request)?.hasSuffix(end) == true)
     }
 
-    @Test func `the registration of a bilibili node has no slip`() {
-        let body = Array((Self.key + "&dirty_timestamp=1&reg_timestamp=1").utf8)
-        #expect(TypingSlip.find(query: Span(), body: body.span, type: .form, WireLimits()) == nil)
+    @Test func `JSON in UTF-16 is refused as not UTF-8`() {
+        let body: [UInt8] = [0xFF, 0xFE, 0x7B, 0, 0x7D, 0]
+        let error = #expect(throws: Rejection.self) { try JSONTree.read(body.span, "the body") }
+        #expect(error?.message.hasSuffix("got bytes that are not UTF-8") == true)
     }
 
-    @Test func `a byte order mark and other parameters are skipped`() {
-        let body = "\u{FEFF}" + #"{"env":"e","zone":"z","appid":"a","hostname":"h","other":1}"#
-        #expect(refusal(Request(.set, body: body, type: "application/json")) == nil)
-        let misspelt = body.replacing("other", with: "metdata")
-        let message = refusal(Request(.set, body: misspelt, type: "application/json"))
-        #expect(message?.hasSuffix("did you mean metadata?") == true)
+    @Test func `an update skips a byte order mark and other parameters, unless it has no more`() {
+        let start = "\u{FEFF}" + #"{"env":"e","zone":"z","appid":"a","hostname":"h","metdata":1"#
+        let type = "application/json"
+        #expect(refusal(Request(.set, body: start + #","status":2}"#, type: type)) == nil)
+        #expect(
+            refusal(Request(.set, body: start + "}", type: type))
+                == "the request sets no status and no metadata; there is no parameter metdata")
     }
 }

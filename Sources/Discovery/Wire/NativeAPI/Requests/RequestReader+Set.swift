@@ -4,6 +4,8 @@ import DiscoveryCore
 /// metadata are either missing or as long as that of the hostnames.
 extension RequestReader {
     mutating func setting() throws(Rejection) -> SetRequest {
+        // A misspelt `status` would look like a success.
+        if setsOnlyUnknown { throw Rejection("the request sets no status and no metadata") }
         let zone = array(try fields.required(.zone, limits))
         let env = array(try fields.required(.env, limits))
         let appid = array(try fields.required(.appid, limits))
@@ -25,8 +27,8 @@ extension RequestReader {
     }
 
     /// Whether all that the request may want to set is in unknown parameters.
-    var setsNothing: Bool {
-        fields.pairCount > fields.pairs.count && !fields.first(.hostname).isEmpty
+    private var setsOnlyUnknown: Bool {
+        fields.unknownName != nil && !fields.first(.hostname).isEmpty
             && [.status, .metadata, .color].allSatisfy { fields.first($0).isEmpty }
     }
 

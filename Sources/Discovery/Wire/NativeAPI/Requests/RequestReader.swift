@@ -39,28 +39,17 @@ package struct RequestReader: ~Copyable {
             try form.read(query, into: &fields, limits: limits)
         }
         do throws(Rejection) {
-            // A misspelt `status` would look like a success.
-            if route == .set, setsNothing, slip(query, body, contentType) != nil {
-                throw Rejection("the request sets no status and no metadata")
-            }
             return try operation(of: route, body, holdHeader, &batch)
         } catch {
-            guard route.isPost, route != .exchange, let slip = slip(query, body, contentType) else {
-                throw error
-            }
-            throw Rejection("\(error.message); \(slip)", refusal: error.refusal)
+            // Unknown parameters are skipped, so the error itself names only the consequence.
+            guard route.isPost, let name = fields.unknownName else { throw error }
+            let type = if let contentType { BodyType.of(contentType) } else { BodyType.form }
+            let cause =
+                type == .form && body.extracting(first: 1).holds("{")
+                ? "a body in JSON needs Content-Type: application/json"
+                : "there is no parameter \(name.quoted)"
+            throw Rejection("\(error.message); \(cause)", refusal: error.refusal)
         }
-    }
-
-    /// Whether the last request had a parameter that no route knows.
-    package var hasSkippedParameter: Bool { fields.pairCount > fields.pairs.count }
-
-    /// What looks like a typing mistake in a request; nil if nothing does.
-    package func slip(_ query: Span<UInt8>, _ body: Span<UInt8>, _ contentType: Span<UInt8>?)
-        -> String?
-    {
-        let type = if let contentType { BodyType.of(contentType) } else { BodyType.form }
-        return TypingSlip.find(query: query, body: body, type: type, limits)
     }
 
     @inline(__always)
