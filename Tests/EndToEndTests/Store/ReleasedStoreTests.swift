@@ -7,9 +7,9 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// The releases wrote store-1.1.0.db, store-1.2.0.db, store-1.3.0.db, store-1.4.0.db and
-    /// store-1.5.0.db, and gave the responses in store-1.1.0.json, store-1.2.0.json,
-    /// store-1.3.0.json, store-1.4.0.json and store-1.5.0.json.
+    /// The releases wrote store-1.1.0.db, store-1.2.0.db, store-1.3.0.db, store-1.4.0.db,
+    /// store-1.5.0.db and store-1.6.0.db, and gave the responses in store-1.1.0.json,
+    /// store-1.2.0.json, store-1.3.0.json, store-1.4.0.json, store-1.5.0.json and store-1.6.0.json.
     ///
     /// - 1.1.0 has clients of Consul and Eureka. The node here may not call loopback, so it makes
     ///   no HTTP check.
@@ -20,6 +20,9 @@ extension SideBySideTests {
     /// - 1.4.0 has a split that two updates made, a drain, a warm-up and a permanent instance.
     /// - 1.5.0 has a label, an edited instance, and copies from Consul and Eureka. The mirror has
     ///   removed one copy, and another is unlisted because its provider has registered itself.
+    /// - 1.6.0 has every kind of record, a check with a secret, and a Eureka instance that has
+    ///   reported its status after an override. The same node wrote backup-1.6.0.db and
+    ///   export-1.6.0.ndjson.
     @Suite struct ReleasedStoreTests {
         private let folder: TemporaryFolder
 
@@ -47,7 +50,8 @@ extension SideBySideTests {
                     item["CheckID"] as? String ?? (item["Service"] as? [String: Any])?["ID"]
                         as? String
                 }
-                let own = new.filter { id($0) != "serfHealth" }
+                let hadAgent = old.contains { id($0) == "serfHealth" }
+                let own = new.filter { hadAgent || id($0) != "serfHealth" }
                 guard own.count == old.count else { return ["\(path) has \(own.count) items"] }
                 return old.flatMap { item in
                     losses(of: item, in: own.first { id($0) == id(item) }, at: "\(path)[]")
@@ -69,12 +73,16 @@ extension SideBySideTests {
 
         @Test(arguments: [
             ("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0), ("store-1.3.0", 5, 0),
-            ("store-1.4.0", 4, 1), ("store-1.5.0", 6, 1),
+            ("store-1.4.0", 4, 1), ("store-1.5.0", 6, 1), ("store-1.6.0", 13, 3),
         ])
         func `a store of a release opens whole, also a second time`(
             name: String, responses: Int, tombstones: Int
         ) throws {
             try StoreFixtureTests.install(name, in: folder)
+            try expectWhole(name, responses: responses, tombstones: tombstones)
+        }
+
+        private func expectWhole(_ name: String, responses: Int, tombstones: Int) throws {
             let file = try Data(contentsOf: StoreFixtureTests.fixture(name, "json"))
             let recorded = try #require(JSONSerialization.jsonObject(with: file) as? [String: Any])
             #expect(recorded.count == responses)
@@ -89,6 +97,49 @@ extension SideBySideTests {
                 #expect(try node.metric("discovery_store_failures_total") == 0)
                 #expect(node.stop() == .exited(0))
             }
+        }
+
+        @Test func `a backup of 1.6.0 is restored whole`() throws {
+            let source = try TemporaryFolder()
+            try StoreFixtureTests.install("backup-1.6.0", in: source)
+            let words = ["restore", source.path(of: "registry.db"), "--store", folder.path]
+            #expect(try Command.run(words).code == 0)
+            try expectWhole("store-1.6.0", responses: 13, tombstones: 3)
+            withExtendedLifetime(source) {}
+        }
+
+        private func releasedExport() throws -> String {
+            let file = StoreFixtureTests.fixture("export-1.6.0", "ndjson")
+            return try String(contentsOf: file, encoding: .utf8)
+        }
+
+        private func timeless(_ export: String) -> [Substring] {
+            export.replacing(/"[a-z]+_timestamp":[0-9]+,/, with: "").split(separator: "\n")
+        }
+
+        /// No response shows the secret of a check, but a backup holds it in plain text.
+        @Test func `the checks of 1.6.0 keep their declarations and their secrets`() throws {
+            try StoreFixtureTests.install("store-1.6.0", in: folder)
+            let (node, target) = (try start(), try TemporaryFolder())
+            #expect(try timeless(Command.run(["export"], node).output) == timeless(releasedExport()))
+            let backup = target.url.appending(path: "backup.db")
+            _ = try Command.run(["backup", backup.path, "--admin", "127.0.0.1:\(node.adminPort)"])
+            #expect(try Data(contentsOf: backup).ranges(of: "hush".utf8).count == 2)
+            withExtendedLifetime((node, target)) {}
+        }
+
+        @Test func `an export of 1.6.0 is imported whole`() throws {
+            let service = try CheckedService()
+            let export = try releasedExport()
+                .replacing(/http:\/\/127\.110\.0\.1:[0-9]+/, with: service.url)
+            try folder.write("export", export)
+            let node = try NodeProcess(
+                NodeProcess.foreignProtocols + NodeProcess.allowsLoopback + "unsafe_methods = true")
+            let imported = try Command.run(["import", folder.path(of: "export")], node)
+            #expect(imported.code == 0, "\(imported.errors)")
+            let lines = timeless(try Command.run(["export"], node).output)
+            #expect(lines == timeless(export) && lines.count == 23)
+            withExtendedLifetime(service) {}
         }
 
         @Test func `the label of 1.5.0 names its cluster and its env`() throws {

@@ -6,12 +6,13 @@ struct ForwarderProcess {
     let child: ChildProcess
     let port: UInt16
 
-    init(to nodes: [String], listen: String = "127.0.0.1:0", environment: [String: String] = [:])
-        throws
-    {
+    init(
+        to nodes: [String], listen: String = "127.0.0.1:0", flags: [String] = [],
+        environment: [String: String] = [:]
+    ) throws {
         child = try ChildProcess(
             try ChildProcess.discovery(),
-            ["forward", "--listen", listen, "--server", nodes.joined(separator: ",")],
+            ["forward", "--listen", listen, "--server", nodes.joined(separator: ",")] + flags,
             environment: environment)
         let begin = "forwarding 127.0.0.1:"
         port = try #require(
