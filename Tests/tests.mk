@@ -10,7 +10,7 @@ CHAOS_SECONDS ?= 1800
 # The seed of the fuzz tests, and the first seed of the chaos test. Without one, each run is new.
 SEED ?=
 FUZZ_SEED := $(or $(SEED),$(shell date +%s))
-# With MIXED=1, some nodes of the chaos test run release 1.2, or the last of RELEASED.
+# With MIXED=1, some nodes of the chaos test run RELEASED.
 MIXED ?=
 # Arguments for pytest in `make test-interop`, such as -k grpc.
 INTEROP ?=
@@ -74,11 +74,11 @@ test-all: deps
 	@$(QUIETLY) Building "$(BUILD_ALL) --build-tests" \
 	    $(call passes,$(TEST_ALL))
 
-# Upgrade three real nodes from each of RELEASED and go back, under load.
+# Upgrade three real nodes from RELEASED and go back, under load.
 test-upgrade: deps
 	$(BUILD_ALL) --build-tests
-	@SWIFT='$(SWIFT)' Tests/Scripts/upgrades.sh $(UNTRIED) \
-	    "$(TEST_ALL) --filter RollingUpgradeTests" $(RELEASED)
+	@program=$$($(LAST_RELEASED)) && DISCOVERY_RELEASED=$$program \
+	    $(QUIETLY) "From $$program" "$(TEST_ALL) --filter RollingUpgradeTests"
 
 # Run nodes with foreign programs, in network namespaces. Needs root.
 test-interop: deps .build-interop/installed

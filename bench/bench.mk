@@ -6,13 +6,13 @@
 bench: profiled bench-load
 	bench/.build/release/bench-load all
 
-# Compare the speed of this build with that of the last of RELEASED.
+# Compare the speed of this build with that of RELEASED.
 bench-release: last-released profiled bench-load
 	@# Without the package's optimisations, the release would lose by a tenth for that alone.
 	other=$$($(LAST_RELEASED) profiled) && for scenario in versus paced wake changes crowd; do \
 	    bench/.build/release/bench-load $$scenario --other "$$other" || exit; done
 
-# Compare two zones behind slow links with those of the last of RELEASED. Needs root.
+# Compare two zones behind slow links with those of RELEASED. Needs root.
 bench-zones: last-released build
 	@command -v ip >/dev/null && command -v nft >/dev/null && command -v python3 >/dev/null || \
 	    $(APT_INSTALL) iproute2 nftables python3

@@ -11,7 +11,6 @@ public import ServiceLifecycle
 ///
 /// Nothing here runs. The tests do not compile if a declaration is gone, has another type, has lost
 /// a setter, a default or a conformance, or is not public: inlinable code can use nothing else.
-@available(*, deprecated, message: "only so that old names give no warning here")
 public enum ReleasedDeclarations {
     public static func read<Root, Value>(_: KeyPath<Root, Value>, _: Value.Type) {}
     public static func write<Root, Value>(_: WritableKeyPath<Root, Value>, _: Value.Type) {}
@@ -24,10 +23,10 @@ public enum ReleasedDeclarations {
     public typealias Logger = Void
     #endif
 
-    // MARK: c898805
-
     @inlinable public static func configuration() throws {
         _ = ClientConfiguration(nodes: [""], env: "", zone: "", hostname: "") as any Sendable
+        _ = ClientConfiguration(nodes: [""], env: "", zone: "")
+        _ = ClientConfiguration(nodes: [""], env: "", zone: "", hostname: nil)
         _ = try ClientConfiguration(environment: ["": ""])
         write(\ClientConfiguration.nodes, [String].self)
         write(\ClientConfiguration.env, String.self)
@@ -38,7 +37,10 @@ public enum ReleasedDeclarations {
         write(\ClientConfiguration.pollTimeout, Duration.self)
         write(\ClientConfiguration.requestTimeout, Duration.self)
         write(\ClientConfiguration.switchInterval, Duration.self)
-        write(\ClientConfiguration.drainTime, Duration.self)
+        write(\ClientConfiguration.gracePeriod, Duration.self)
+        write(\ClientConfiguration.usesTLS, Bool.self)
+        write(\ClientConfiguration.token, String.self)
+        write(\ClientConfiguration.registrations, [Registration].self)
         write(\ClientConfiguration.leaveTimeout, Duration.self)
         write(\ClientConfiguration.forgetAfter, Duration.self)
         write(\ClientConfiguration.answerBytesMax, Int.self)
@@ -59,25 +61,25 @@ public enum ReleasedDeclarations {
         _ registration: Registration
     ) async throws {
         #if Integrations
-        _ = try DiscoveryClient(configuration) as any Service & Actor
-        let client = try DiscoveryClient(configuration, httpClient: http, logger: logger)
+        _ = try RegistryClient(configuration) as any Service & Actor
+        let client = try RegistryClient(configuration, httpClient: http, logger: logger)
         #else
-        let client = try DiscoveryClient(configuration)
+        let client = try RegistryClient(configuration)
         let _: any Actor = client
         #endif
         let _: ClientConfiguration = client.configuration
         await client.run()
         try await client.register(registration)
-        try await client.set("")
-        try await client.set("", status: .up, metadata: ["": ""])
-        try await client.cancel("")
+        try await client.update("")
+        try await client.update("", status: .up, metadata: ["": ""])
+        try await client.deregister("")
         let _: Snapshot? = await client.snapshot(of: "")
         let _: Picker = await client.picker(for: "")
         let _: Picker = await client.picker(for: "", Picker.Options())
-        let snapshots: DiscoveryClient.Snapshots = client.instances(of: "")
+        let snapshots: RegistryClient.Snapshots = client.instances(of: "")
         let _: any AsyncSequence & Sendable = snapshots
-        let _: DiscoveryClient.Snapshots.Element.Type = Snapshot.self
-        var iterator: DiscoveryClient.Snapshots.AsyncIterator = snapshots.makeAsyncIterator()
+        let _: RegistryClient.Snapshots.Element.Type = Snapshot.self
+        var iterator: RegistryClient.Snapshots.AsyncIterator = snapshots.makeAsyncIterator()
         let _: Snapshot? = await iterator.next()
     }
 
@@ -129,7 +131,6 @@ public enum ReleasedDeclarations {
         let _: [any Sendable] = [options, picker]
         write(\Picker.Options.scheme, String?.self)
         write(\Picker.Options.strategy, Picker.Strategy.self)
-        write(\Picker.Options.isWanted, (@Sendable (Instance) -> Bool).self)
         write(\Picker.Options.exclusion, Duration.self)
         read(\Picker.endpoints, [Endpoint].self)
         let _: Endpoint? = picker.pick()
@@ -138,18 +139,7 @@ public enum ReleasedDeclarations {
         picker.exclude(endpoint)
     }
 
-    // MARK: Added by b72df83
-
-    @inlinable public static func additions(_ client: RegistryClient) async throws {
-        _ = ClientConfiguration(nodes: [""], env: "", zone: "")
-        _ = ClientConfiguration(nodes: [""], env: "", zone: "", hostname: nil)
-        write(\ClientConfiguration.usesTLS, Bool.self)
-        write(\ClientConfiguration.token, String.self)
-        write(\ClientConfiguration.registrations, [Registration].self)
-        write(\ClientConfiguration.gracePeriod, Duration.self)
-        try await client.update("")
-        try await client.update("", status: .up, metadata: ["": ""])
-        try await client.deregister("")
+    @inlinable public static func waitingAndMaking(_ client: RegistryClient) async throws {
         let _: Picker = try await client.picker(for: "", within: .zero)
         let _: Picker = try await client.picker(for: "", Picker.Options(), within: .zero)
         let instance = Instance(appID: "", hostname: "", addresses: [""])
@@ -193,8 +183,6 @@ public enum ReleasedDeclarations {
         await registry.setReachable(true)
     }
 
-    // MARK: Added by c9872b8
-
     @inlinable public static func checks() {
         hashable(HealthCheck.self)
         let checks: [HealthCheck] = [
@@ -214,8 +202,6 @@ public enum ReleasedDeclarations {
         write(\Registration.lease, Duration?.self)
     }
 
-    // MARK: Added by 28647dd8
-
     @inlinable public static func grpcChecks() {
         let _: [HealthCheck] = [
             .grpc(), .grpc(nil),
@@ -224,8 +210,6 @@ public enum ReleasedDeclarations {
                 verifiesCertificate: false),
         ]
     }
-
-    // MARK: Added by 1dee473f
 
     #if !Integrations
     @inlinable public static func withoutTheTrait(

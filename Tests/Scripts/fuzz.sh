@@ -10,7 +10,7 @@ DISCOVERY_TARGETS=fuzz-files "${SWIFT:-swift}" build --scratch-path "$PWD/$scrat
     --sanitize=address --sanitize=fuzzer -Xswiftc -parse-as-library
 
 mkdir -p $scratch/corpus
-cp config/schedulers/example.json Tests/Released/1.0.0/auth.toml $scratch/corpus
+cp config/schedulers/example.json Tests/Released/*/auth.toml $scratch/corpus
 grep -v '^#' config/discovery.toml >$scratch/corpus/discovery.toml
 printf '{{each a}}\n{{host}}:{{port}} {{meta x}}\n{{end}}\n' >$scratch/corpus/template
 printf %s 'not (a in Tags or "/Meta/a" != "\x61") and Port == 80 or Checks.Up == true' \

@@ -16,12 +16,10 @@ if [[ $release != */* && ! -e $release ]]; then
             fail "$release is neither a file nor a commit of this clone."
         mkdir -p "$folder"
         git archive "$release" | tar -x -C "$folder"
-        # Without its trait, a release fetches no package. Releases before 1.5 have no traits.
-        declare -a flags=(-c release --product discovery --package-path "$folder")
-        if grep -qF '.trait(' "$folder/Package.swift"; then flags+=(--disable-default-traits); fi
-        "${SWIFT:-swift}" build "${flags[@]}" >&2 ||
-            fail "$release does not build. If its Swift packages cannot be fetched here," \
-                "give the path of its program instead."
+        # Without its trait, a release fetches no package.
+        "${SWIFT:-swift}" build -c release --product discovery --package-path "$folder" \
+            --disable-default-traits >&2 ||
+            fail "$release does not build. Give the path of its program instead."
     fi
     [ -z "$target" ] || MAKEFLAGS='' make -C "$folder" "$target" >&2
 fi

@@ -127,13 +127,13 @@ class ReleaseCheck(unittest.TestCase):
 
 
 class Upgrades(unittest.TestCase):
-    """A script stands in for SwiftPM, and another for the program of release 1.3.0."""
+    """A script stands in for SwiftPM, and another for the released program."""
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.folder = Path(folder.name).resolve()
-        self.program = self.script("discovery", "echo discovery 1.3.0")
+        self.program = self.script("discovery", "echo discovery 1.6.0")
 
     def script(self, name, text):
         (self.folder / name).write_text(f"#!/bin/sh\n{text}\n")
@@ -144,20 +144,18 @@ class Upgrades(unittest.TestCase):
         swift = self.script(
             "swift", 'echo "with $DISCOVERY_RELEASED"; echo "✔ Test run with 1 test passed"')
         return run("make", "--silent", "release-check", "PARTS=test-upgrade", "MAKE=make -o deps",
-                   f"SWIFT={swift}", f"RELEASED={released}", f"UNTRIED={self.folder}/untried")
+                   f"SWIFT={swift}", f"RELEASED={released}")
 
-    def test_a_program_is_tried_and_the_other_releases_are_named(self):
+    def test_the_tests_get_the_program(self):
         made = self.check(self.program)
         self.assertEqual(made.returncode, 0, made.stderr)
         self.assertIn(f"with {self.program}\n", made.stdout)
-        self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0 1.5.0", made.stdout.splitlines()[-2])
 
-    def test_a_release_that_is_missing_fails_the_run_after_the_others(self):
+    def test_a_release_that_is_missing_fails_the_run(self):
         for release in ["no-commit", "no/file", self.script("other", "echo other 1.2.0")]:
-            made = self.check(f"{release} {self.program}")
+            made = self.check(release)
             self.assertNotEqual(made.returncode, 0)
             self.assertIn(f"RELEASED: {release} ", made.stderr)
-            self.assertIn("from 1.0.0 1.1.0 1.2.0 1.4.0 1.5.0", made.stdout)
 
     def test_no_release_is_no_pass(self):
         self.assertNotEqual(self.check("").returncode, 0)

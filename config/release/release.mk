@@ -1,9 +1,8 @@
 # A part of the Makefile: the package, the image, and what a release must pass.
 
-# The releases that upgrades start from: commits, or paths of programs. Comparisons take the last.
-RELEASED ?= $(if $(MIXED),28647dd8,b72df83 c9872b8 28647dd8 a280235e 0cb44fe1 1dee473f)
-LAST_RELEASED = SWIFT='$(SWIFT)' Tests/Scripts/released.sh '$(lastword $(RELEASED))'
-UNTRIED := .build-released/untried
+# The previous release, for upgrades and comparisons: a commit, or the path of a program.
+RELEASED ?= 12c4c190
+LAST_RELEASED = SWIFT='$(SWIFT)' Tests/Scripts/released.sh '$(RELEASED)'
 # The targets that `make release-check` runs.
 PARTS := test-upgrade package-check image-check asan tsan fuzz fuzz-files simulate mutations soak
 # What a training run has counted, and the flags with which the linker optimises by it.
@@ -45,7 +44,7 @@ image-tools:
 	@for tool in buildah podman crun iptables mmdebstrap; do command -v $$tool >/dev/null || \
 	    { $(APT_INSTALL) buildah podman crun netavark aardvark-dns iptables mmdebstrap; break; }; done
 
-# Build the last of RELEASED, and print the path of its program.
+# Build RELEASED, and print the path of its program.
 last-released: deps
 	$(LAST_RELEASED)
 
@@ -54,9 +53,8 @@ release-check:
 	$(if $(strip $(PARTS)),,$(error PARTS names no target))
 	$(foreach part,$(filter-out $(PHONY),$(PARTS)),$(error PARTS has $(part), which is no target))
 	@# The parts run one by one even with -j, because several judge deadlines.
-	@rm -f $(UNTRIED); failed=; for part in $(PARTS); do \
+	@failed=; for part in $(PARTS); do \
 	    $(MAKE) -j1 $$part SEED='$(FUZZ_SEED)' || failed="$$failed $$part"; done; \
-	[ ! -e $(UNTRIED) ] || cat $(UNTRIED); \
 	[ -z "$$failed" ] || { echo "Some parts failed. Repeat them with:" \
 	    "make $@ PARTS='$${failed# }' SEED=$(FUZZ_SEED)" >&2; exit 1; }
 	@echo "Passed: $(PARTS)"
@@ -68,11 +66,3 @@ draft-release: package
 	@command -v gh >/dev/null || $(APT_INSTALL) gh
 	cd .build && gh release create '$(TAG)' --draft --notes 'See CHANGELOG.md.' \
 	    SHA256SUMS $$(cut -c 67- SHA256SUMS)
-
-## Names of release 1.4.0
-
-# The same as `make deps`.
-package-tools: deps
-
-# The same as `make deps`.
-trial-folder: deps

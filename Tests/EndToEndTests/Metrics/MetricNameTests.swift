@@ -14,7 +14,7 @@ extension SideBySideTests {
         @Test func `every metric that the manual, an alert or a panel names exists`() throws {
             // Some metrics need a peer, a certificate, or an ACL that expires.
             let certificate = try TestCertificate("node")
-            let acl = Released.path("auth.toml", of: "1.0.0")
+            let acl = Released.path("auth.toml")
             let group = try NodeGroup(
                 ["sh001", "sh001"],
                 more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(acl)\"")

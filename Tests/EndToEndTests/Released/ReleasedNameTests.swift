@@ -43,7 +43,7 @@ extension SideBySideTests {
         @Test func `every released metric is shown, with its type`() throws {
             // Some metrics need a peer, a certificate, or rights that end.
             let certificate = try TestCertificate("node")
-            let rights = Released.path("auth.toml", of: "1.0.0")
+            let rights = Released.path("auth.toml")
             let group = try NodeGroup(
                 ["sh001", "sh001"],
                 more: certificate.settings + "[auth]\nmode = \"report\"\nfile = \"\(rights)\"")
@@ -64,8 +64,7 @@ extension SideBySideTests {
                     case ("node", "WATCHDOG_USEC"): try tellsSystemd("WATCHDOG=1")
                     case ("node", "RUNTIME_DIRECTORY"): try getsResultOfReload(name)
                     case ("node", _): try changesSettings(name)
-                    case ("command", "DISCOVERY_SERVER"), ("command", "DISCOVERY_NODES"):
-                        try namesNode(name)
+                    case ("command", "DISCOVERY_NODES"): try namesNode(name)
                     case ("command", "DISCOVERY_ADMIN"): try namesAdminPort(name)
                     case ("command", "DISCOVERY_TIMEOUT"): try shortensDeadline(name)
                     case ("command", "DISCOVERY_TOKEN"), ("command", "DISCOVERY_TOKEN_FILE"):
@@ -77,7 +76,11 @@ extension SideBySideTests {
                         ("command", "KUBERNETES_SERVICE_PORT"):
                         try namesAPIServer(name)
                     case ("command", "CONSUL_HTTP_TOKEN"), ("command", "CONSUL_HTTP_TOKEN_FILE"):
-                        try givesTokenToConsul(name)
+                        try sendsToConsul("X-Consul-Token: marker", name)
+                    case ("command", "CONSUL_NAMESPACE"): try sendsToConsul("ns=marker", name)
+                    case ("command", "CONSUL_PARTITION"):
+                        try sendsToConsul("partition=marker", name)
+                    case ("command", "CONSUL_HTTP_AUTH"): try sendsToConsul("Basic bWFya2Vy", name)
                     case ("command", "CONSUL_CACERT"), ("command", "CONSUL_CLIENT_CERT"),
                         ("command", "CONSUL_CLIENT_KEY"):
                         try isNeededForTLSToConsul(name)
@@ -178,14 +181,14 @@ extension SideBySideTests {
             ]
         }
 
-        private func givesTokenToConsul(_ name: String) throws -> Bool {
+        private func sendsToConsul(_ text: String, _ name: String) throws -> Bool {
             let (node, folder) = (try NodeProcess(), try TemporaryFolder())
             let consul = try CheckedService(status: 403)
             try folder.write("token", "marker")
             let value = name.hasSuffix("_FILE") ? folder.path(of: "token") : "marker"
             _ = try FinishedCommand(mirror(consul.url, to: node), [name: value])
             return withExtendedLifetime((node, folder)) {
-                consul.requests.contains { $0.contains("X-Consul-Token: marker") }
+                consul.requests.contains { $0.contains(text) }
             }
         }
 

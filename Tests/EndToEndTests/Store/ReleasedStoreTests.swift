@@ -121,7 +121,8 @@ extension SideBySideTests {
         @Test func `the checks of 1.6.0 keep their declarations and their secrets`() throws {
             try StoreFixtureTests.install("store-1.6.0", in: folder)
             let (node, target) = (try start(), try TemporaryFolder())
-            #expect(try timeless(Command.run(["export"], node).output) == timeless(releasedExport()))
+            #expect(
+                try timeless(Command.run(["export"], node).output) == timeless(releasedExport()))
             let backup = target.url.appending(path: "backup.db")
             _ = try Command.run(["backup", backup.path, "--admin", "127.0.0.1:\(node.adminPort)"])
             #expect(try Data(contentsOf: backup).ranges(of: "hush".utf8).count == 2)

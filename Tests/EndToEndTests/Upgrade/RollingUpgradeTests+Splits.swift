@@ -4,7 +4,7 @@ import Testing
 @testable import ProcessSupport
 
 extension RollingUpgradeTests {
-    @Test func `a node of a release follows a split, or keeps working and is named`() throws {
+    @Test func `a node of the release follows a split`() throws {
         let group = try startGroup(["sh001", "sh001", "sh002"])
         for index in [0, 2] { try upgrade(index, in: group) }
         for (host, version) in [("old", "1"), ("new", "2")] {
@@ -15,10 +15,9 @@ extension RollingUpgradeTests {
         for (route, form) in [("split", "shares=2=0"), ("warm-up", "seconds=60")] {
             let reply = try group[2].post("/discovery/\(route)", "env=dev&appid=demo.app&\(form)")
             let unable = try reply.json["data"]["unable"].list.map { try $0.string }
-            #expect(unable == (isBeforeSplits ? [group.seats[1].address] : []))
+            #expect(unable == [])
         }
-        let upAtRelease = isBeforeSplits ? 2 : 1
-        #expect(try group.nodes.map { try $0.upHosts.count } == [1, upAtRelease, 1])
+        #expect(try group.nodes.map { try $0.upHosts.count } == [1, 1, 1])
 
         func figures(_ name: String) throws -> [Int] {
             try [(0, 1), (1, 0)].map { try group[$0].peerMetric(name, group.seats[$1]) }
@@ -40,10 +39,9 @@ extension RollingUpgradeTests {
 
         try upgrade(1, in: group)
         #expect(try eventually { try group[1].upHosts == ["old"] })
-        guard !isFromFirstRelease else { return }
         #expect(try group[1].stop() == .exited(0))
         try group.start(1, program: released)
-        #expect(try eventually { try group[1].upHosts.count == upAtRelease })
+        #expect(try eventually { try group[1].upHosts == ["old"] })
     }
 
     private func upgrade(_ index: Int, in group: NodeGroup) throws {

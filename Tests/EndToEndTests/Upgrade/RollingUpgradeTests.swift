@@ -4,29 +4,15 @@ import Testing
 
 @testable import ProcessSupport
 
-/// The program of a release. `make test-upgrade` builds each, and runs these tests with it.
+/// The program of the previous release. `make test-upgrade` runs these tests with it.
 let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
 
 /// Three real nodes go from a release to this one and back, one by one, under load.
 @Suite(.serialized, .onOwnThread, .enabled(if: released != nil)) struct RollingUpgradeTests {
-    /// The ways in which the manual lets a node go back.
-    enum WayBack: CaseIterable { case downgradeStore, keptCopy, noStep }
-
     private let folder: TemporaryFolder
     private let living = (0..<30).map { "living\($0)" }
 
-    /// Release 1.0 has store format 1 and protocol version 1. Later ones need no conversion.
-    let isFromFirstRelease: Bool
-    /// Release 1.3 has added splits, warm-ups and the protocol of an author.
-    let isBeforeSplits: Bool
-
-    init() throws {
-        folder = try TemporaryFolder()
-        let program = try ChildProcess(try #require(released), ["--version"])
-        try #require(program.waitForEnd(within: 10) == .exited(0))
-        isFromFirstRelease = program.output.text.hasPrefix("discovery 1.0.")
-        isBeforeSplits = program.output.text.contains(/^discovery 1\.[0-2]\./)
-    }
+    init() throws { folder = try TemporaryFolder() }
 
     func startGroup(_ zones: [String], more: String = "") throws -> NodeGroup {
         let seats = try zones.indices.map { index in
@@ -49,18 +35,18 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
     }
 
     @Test(arguments: [["sh001", "sh001", "sh001"], ["sh001", "sh001", "sh002"]])
-    func `no list is ever short, and no drain or removal is lost`(zones: [String]) throws {
-        let group = try startGroup(zones)
+    func `no list is ever short, and no record is lost or garbled`(zones: [String]) throws {
+        let group = try startGroup(zones, more: NodeProcess.foreignProtocols)
+        var standing = try StandingRecords()
         let drained = (0..<21).map { "drained\($0)" }
         for host in living + drained { #expect(try group[0].register(host).code == 0) }
         for node in group.nodes { #expect(try eventually { try node.upHosts.count == 51 }) }
         let workload = Workload(
             ports: group.seats.map(\.port.number), living: living, renewing: drained)
         defer { workload.end() }
-        var isNew = [false, false, false]
         var written = 0
 
-        /// Drains and cancels at every node, and expects all nodes to know of all so far.
+        /// Writes each kind of record at every node, and expects all nodes to know of all so far.
         func write() throws {
             for node in group.nodes {
                 let (host, cancelled) = (drained[written], "cancelled\(written)")
@@ -72,33 +58,31 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
                 try expect(group) { try Set($0.upHosts) == up && $0.drainedHosts.count == written }
                 workload.expectGone(host)
                 workload.expectGone(cancelled)
+                try standing.add(at: node)
+                try standing.expect(at: group.nodes)
             }
         }
 
-        func restart(_ index: Int, back: WayBack?) throws {
-            // One node leaves a log that has not been checkpointed to the migration.
-            let signal = index == 1 && back == nil ? SIGKILL : SIGTERM
+        func restart(_ index: Int, program: String?) throws {
+            // One node leaves a log that has not been checkpointed to the other release.
             try group[index].waitUntilSaved()
-            #expect(try group[index].stop(signal) != .none)
-            if let back { try prepare(back, folder.path(of: "node\(index)")) }
+            #expect(try group[index].stop(index == 1 ? SIGKILL : SIGTERM) != .none)
             let port = group.seats[index].port.number
             let lists = workload.lists(from: port)
-            let node = try group.start(index, program: back == nil ? nil : released)
-            isNew[index] = back == nil
+            let node = try group.start(index, program: program)
             #expect(eventually { workload.lists(from: port) > lists })
-            let log = node.child.errors.text
-            #expect(log.contains("the store is migrated") == (isFromFirstRelease && back == nil))
-            #expect(log.contains("store has a problem") == (isFromFirstRelease && back == .noStep))
+            #expect(!node.child.errors.text.contains("store has a problem"))
             let check = ["upgrade-check", "--count", "3"]
             #expect(
                 try eventually(within: 20) { try Command.run(check, node).code == 0 })
+            try standing.expect(at: group.nodes)
             try write()
-            try expectRest(group, isNew: isNew)
+            try expectRest(group)
         }
 
         try write()
-        for index in 0..<3 { try restart(index, back: nil) }
-        for (index, way) in WayBack.allCases.enumerated() { try restart(index, back: way) }
+        for index in 0..<3 { try restart(index, program: nil) }
+        for index in 0..<3 { try restart(index, program: released) }
         #expect(workload.faults == [])
         #expect(workload.renewals > 1_000)
     }
@@ -121,7 +105,6 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
     }
 
     @Test func `an operator action that either release takes holds at both`() throws {
-        if isFromFirstRelease { return }
         let group = try startGroup(["sh001", "sh001"], more: NodeProcess.foreignProtocols)
         let service = #"{"Name":"web","Port":1,"Checks":[{"TTL":"1h"},{"TTL":"1h","CheckID":"b"}]}"#
         func isUp(_ node: NodeProcess) throws -> Bool {
@@ -158,30 +141,16 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         try expect(group) { try $0.hostnames("web") == [] }
     }
 
-    @Test func `the release shows the state of a check that it cannot make, and keeps its secrets`()
-        throws
-    {
-        if isFromFirstRelease { return }
-        let seats = try (0..<2).map { index in
-            let port = try ReservedPort()
-            return NodeGroup.Seat(
-                name: "\(index)", zone: "sh001", port: port, address: port.address)
-        }
-        var newKey = ""
-        let group = try NodeGroup(seats, starts: false) { [folder] seat in
-            NodeGroup.settings(
-                of: seat, among: seats, NodeGroup.allowed,
-                "[store]\nfolder = \"\(folder.path(of: seat.name))\"\n"
-                    + NodeProcess.foreignProtocols + NodeProcess.allowsLoopback + newKey)
-        }
-        func start(_ index: Int, isNew: Bool) throws -> NodeProcess {
-            newKey = isNew ? "unsafe_methods = true\n" : ""
-            return try group.start(index, program: isNew ? nil : released)
-        }
+    @Test func `both releases make a check with a secret, and show its state`() throws {
+        let group = try startGroup(
+            ["sh001", "sh001"],
+            more: NodeProcess.foreignProtocols + NodeProcess.allowsLoopback
+                + "unsafe_methods = true\n")
+        #expect(try group[0].stop() == .exited(0))
         func count(at node: NodeProcess) throws -> Int {
             try node.get("/v1/health/service/web?passing").json.list.count
         }
-        let (new, _) = (try start(0, isNew: true), try start(1, isNew: false))
+        let new = try group.start(0)
         try group.waitUntilMet()
         let (service, plain) = (try CheckedService(), try CheckedService())
         let checks = """
@@ -192,23 +161,23 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         try expect(group) { try count(at: $0) == 1 }
         service.answer(status: 503)
         try expect(group) { try count(at: $0) == 0 }
-        // Back at the release, the node takes itself for the checking node, and runs the stand-in.
+        // Alone, each release has only the store that the other one has written.
         #expect(try group[0].stop() == .exited(0) && group[1].stop() == .exited(0))
-        let old = try start(0, isNew: false)
-        #expect(try eventually { try old.metric("discovery_check_runs_total") > 2 })
-        #expect(try old.metric("discovery_checks") == 3)
-        #expect(plain.requests.allSatisfy { $0.hasPrefix("GET /a%20b HTTP/1.1") })
-        #expect(try count(at: old) == 0 && old.hostnames("web").count == 1)
-        #expect(old.stop() == .exited(0))
+        for (index, program) in [(0, released), (1, nil)] {
+            let asked = service.requests.count
+            let node = try group.start(index, program: program)
+            #expect(eventually(within: 30) { service.requests.count > asked })
+            #expect(try node.metric("discovery_checks") == 3 && count(at: node) == 0)
+            #expect(node.stop() == .exited(0))
+        }
         service.answer(status: 200)
-        _ = (try start(0, isNew: true), try start(1, isNew: false))
+        _ = (try group.start(0), try group.start(1, program: released))
         try expect(group) { try count(at: $0) == 1 }
+        #expect(plain.requests.allSatisfy { $0.hasPrefix("GET /a%20b HTTP/1.1") })
         #expect(service.requests.allSatisfy { $0.hasPrefix("POST ") && $0.hasSuffix("hush") })
     }
 
-    @Test func `a check of gRPC goes to the node that can make it, and the release follows`() throws
-    {
-        if isFromFirstRelease { return }
+    @Test func `both releases make checks of gRPC`() throws {
         let group = try startGroup(["sh001", "sh001", "sh001"], more: NodeProcess.allowsLoopback)
         #expect(try group[0].stop() == .exited(0))
         let (new, service) = (try group.start(0), try CheckedService())
@@ -230,36 +199,24 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
 
     /// Without peers, only the store can bring anything back.
     @Test func `a single node goes there and back, and keeps what both releases took`() throws {
-        let group = try startGroup(["sh001"])
+        let group = try startGroup(["sh001"], more: NodeProcess.foreignProtocols)
+        var standing = try StandingRecords()
         for host in ["a", "b", "c", "d", "e"] { #expect(try group[0].register(host).code == 0) }
         #expect(try group[0].drain("a") && group[0].cancel("b").code == 0)
+        try standing.add(at: group[0])
         #expect(try group[0].stop() == .exited(0))
         let new = try group.start(0)
         #expect(try new.upHosts == ["c", "d", "e"])
+        try standing.expect(at: [new])
+        try standing.add(at: new)
         #expect(try new.drain("c") && new.cancel("d").code == 0)
         let why = "/discovery/why?env=dev&appid=demo.app"
-        var events = try new.get(why).text
-        if isBeforeSplits { events.replace(#","protocol":"bilibili""#, with: "") }
+        let events = try new.get(why).text
         #expect(new.stop() == .exited(0))
-        try prepare(.downgradeStore, folder.path(of: "node0"))
         let old = try group.start(0, program: released)
         #expect(try old.upHosts == ["e"] && old.drainedHosts == ["a", "c"])
+        try standing.expect(at: [old])
         #expect(try old.metric("discovery_tombstones") >= 2 && old.get(why).text == events)
-    }
-
-    private func prepare(_ way: WayBack, _ store: String) throws {
-        guard isFromFirstRelease else { return }
-        switch way {
-        case .downgradeStore:
-            #expect(try Command.run(["downgrade-store", "--store", store]).code == 0)
-        case .keptCopy:
-            let files = FileManager.default
-            try files.moveItem(
-                atPath: "\(store)/registry.db", toPath: "\(store)/registry.format2.db")
-            try files.copyItem(
-                atPath: "\(store)/registry.format1.db", toPath: "\(store)/registry.db")
-        case .noStep: break
-        }
     }
 
     private func expect(
@@ -270,9 +227,9 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         try #require(holds, sourceLocation: sourceLocation)
     }
 
-    /// Expects the highest common version between all nodes, and three rounds of anti-entropy that
-    /// find nothing. A round with a difference would send 32 KB of digests.
-    private func expectRest(_ group: NodeGroup, isNew: [Bool]) throws {
+    /// Expects three rounds of anti-entropy that find nothing. A round with a difference would send
+    /// 32 KB of digests.
+    private func expectRest(_ group: NodeGroup) throws {
         func total(_ name: String) throws -> [Int] { try group.nodes.map { try $0.metric(name) } }
         func waitForRounds(_ count: Int) throws {
             let start = try total("discovery_peer_comparisons_total")
@@ -296,11 +253,5 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         try waitForRounds(3)
         #expect(try repairs() == before && total("discovery_peer_divergent") == [0, 0, 0])
         #expect(try zip(bytes, received()).allSatisfy { $1 - $0 < 32_768 })
-        for (index, node) in group.nodes.enumerated() where isNew[index] {
-            for other in isNew.indices where other != index {
-                let version = try node.peerMetric("exchange_version", group.seats[other])
-                #expect(version == (isNew[other] || !isFromFirstRelease ? 2 : 1))
-            }
-        }
     }
 }

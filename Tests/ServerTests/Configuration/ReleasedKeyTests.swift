@@ -2,7 +2,6 @@ import TestSupport
 import Testing
 
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 @Suite struct ReleasedKeyTests {
     /// What some values need beside them, such as the file for `auth.mode`.
@@ -26,32 +25,27 @@ import Testing
             let key = String(line.prefix { $0 != " " })
             #expect(throws: Never.self, "\(line)") {
                 let loaded = try load(line, key: key)
-                let name = Aliases.keys.first { $0.old == key }?.new ?? key
                 let isInEffect = loaded.effective.contains {
-                    $0.key.filter { $0 != "\"" } == name
+                    $0.key.filter { $0 != "\"" } == key
                 }
                 #expect(isInEffect, "\(line)")
             }
         }
     }
 
-    @Test func `every key of bilibili nodes that a release accepted is accepted`() throws {
+    @Test func `every key of bilibili nodes that the release accepted is accepted`() throws {
         for key in try Released.lines("ignored-keys.txt") {
             #expect(try load("\(key) = 1", key: key).ignoredKeys == [key])
         }
     }
 
-    @Test func `the configuration file of every release loads`() throws {
-        for path in try Released.paths("discovery.toml") {
-            let loaded = try Samples.load(try ConfigurationFile.text(path: path))
-            #expect(loaded.configuration.identity.zone == "sh001")
-        }
+    @Test func `the released configuration file loads`() throws {
+        let text = try ConfigurationFile.text(path: Released.path("discovery.toml"))
+        #expect(try Samples.load(text).configuration.identity.zone == "sh001")
     }
 
-    @Test func `the file with rights of every release loads`() throws {
-        for path in try Released.paths("auth.toml") {
-            let principals = try Principals(try ConfigurationFile(path: path))
-            #expect(principals.owner(of: Array("test".utf8))?.name == "shop")
-        }
+    @Test func `the released ACL file loads`() throws {
+        let principals = try Principals(try ConfigurationFile(path: Released.path("auth.toml")))
+        #expect(principals.owner(of: Array("test".utf8))?.name == "shop")
     }
 }

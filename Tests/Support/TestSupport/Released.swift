@@ -1,25 +1,14 @@
 import Foundation
 
-/// The lists in Tests/Released/, which has a folder for each release.
+/// The lists of the previous release, in Tests/Released/.
 package enum Released {
-    private static let root = Repository.root.appending(path: "Tests/Released").path
-
-    package static func path(_ file: String, of release: String) -> String {
-        "\(root)/\(release)/\(file)"
+    package static func path(_ file: String) -> String {
+        Repository.root.appending(path: "Tests/Released/1.6.0/\(file)").path
     }
 
-    /// The file of this name in each release that has one. Throws if none has.
-    package static func paths(_ file: String) throws -> [String] {
-        let paths = try FileManager.default.contentsOfDirectory(atPath: root).sorted()
-            .map { path(file, of: $0) }.filter { FileManager.default.fileExists(atPath: $0) }
-        if paths.isEmpty { throw Failure("no release has \(file)") }
-        return paths
-    }
-
-    /// The lines of a list in all releases, each once.
     package static func lines(_ file: String) throws -> [String] {
-        let texts = try paths(file).map { try String(contentsOfFile: $0, encoding: .utf8) }
-        return Set(texts.flatMap { $0.split(separator: "\n").map(String.init) }).sorted()
+        try String(contentsOfFile: path(file), encoding: .utf8).split(separator: "\n")
+            .map(String.init)
     }
 
     /// The same lines, split at spaces.

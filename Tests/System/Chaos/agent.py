@@ -24,7 +24,7 @@ AILMENTS = (Effect.KILL, Effect.PAUSE, Effect.STUTTER, Effect.FULL_DISK)
 def occasion(plan: Plan) -> tuple[Fault, str, str] | None:
     """A cut, a machine that it cuts off, and the node for that machine's agent."""
     ailing = {fault.subject for fault in plan.faults if fault.effect in AILMENTS}
-    nodes = [node for node in NODES if node not in ailing and node not in plan.released]
+    nodes = [node for node in NODES if node not in ailing]
     return next((
         (fault, machine, node)
         for fault, machine, node in itertools.product(plan.faults, SHARED_MACHINES, nodes)

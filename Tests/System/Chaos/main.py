@@ -26,7 +26,7 @@ from providers import LIBRARY_CLIENTS, OWN_CLIENTS
 from stage import Stage
 
 LEAST_SECONDS = 60
-# The program of release 1.2 for some of the nodes. If empty, all nodes run the program under test.
+# The previous release, for some of the nodes. If empty, all nodes run the program under test.
 RELEASED_PROGRAM = os.environ.get("DISCOVERY_RELEASED", "")
 
 

@@ -47,10 +47,10 @@ class Plan:
         self.draw.shuffle(self.idle)
         self.shape = self.draw.choice(
             [each for each in SHAPES if each != "outages" or seconds >= ROUND_SECONDS])
-        if seed % 4 == 0 and seconds >= ROUND_SECONDS and not is_mixed:
+        if seed % 4 == 0 and seconds >= ROUND_SECONDS:
             self.shape = "ailing"
         # Whether the node with a foreign store starts while it is cut off from its peers.
-        self.joins_cut_off = seed % 3 == 0 and not is_mixed
+        self.joins_cut_off = seed % 3 == 0
         # The link between the zones; None: it is perfect.
         self.link = Quality(100, 1, 10) if self.shape == "ailing" else None
         # Instances in each zone that only dilute the others, so that self-preservation stays off.
@@ -68,15 +68,14 @@ class Plan:
         if heir:
             moment = self.draw.uniform(*self.episodes[0])
             self.faults.append(Fault(moment, moment, Effect.INHERIT, heir.name))
-        if not is_mixed:
-            self.add_lost_store(seed)
+        self.add_lost_store(seed)
         self.faults.sort(key=lambda fault: fault.begin)
         self.turns = {lever.app: self.draw_turns() for lever in LEVERS}
         # Drawn last, so that a seed has the same faults in a mixed cluster.
         self.released = self.draw_released() if is_mixed else ()
 
     def draw_released(self) -> tuple[str, ...]:
-        """The nodes that run release 1.2. Each zone has both programs."""
+        """The nodes that run the previous release. Each zone has both programs."""
         released: list[str] = []
         for nodes in (within(zone, NODES) for zone in ZONES):
             released += self.draw.sample(nodes, self.draw.randrange(1, len(nodes)))

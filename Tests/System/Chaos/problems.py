@@ -38,7 +38,7 @@ def culprits(fault: Fault) -> set[str]:
 def unseen(history: History, sightings: Sequence[Sighting]) -> list[str]:
     missed = []
     for fault in history.faults:
-        if fault.effect not in EXPECTED or history.released or not culprits(fault):
+        if fault.effect not in EXPECTED or not culprits(fault):
             continue
         seconds, kinds = EXPECTED[fault.effect]
         deadline = fault.begin + seconds
@@ -56,12 +56,12 @@ def unseen(history: History, sightings: Sequence[Sighting]) -> list[str]:
 
 
 class Problems:
-    def __init__(self, clock: Clock, nodes: Sequence[str]) -> None:
-        self.clock, self.nodes = clock, nodes
+    def __init__(self, clock: Clock) -> None:
+        self.clock = clock
         self.sightings: list[Sighting] = []
 
     def play(self) -> None:
-        for node in self.nodes:
+        for node in NODES:
             self.clock.spawn(partial(self.read, Connection(node, 1)))
 
     def read(self, connection: Connection) -> None:
@@ -72,6 +72,6 @@ class Problems:
 
     def remaining(self, excused: Sequence[str]) -> list[str]:
         """What the nodes still report of nodes."""
-        return [f"{node}: {each['text']}" for node in self.nodes
+        return [f"{node}: {each['text']}" for node in NODES
                 for each in Connection(node, 1).native("GET", "status")["problems"]
                 if each["kind"] not in (*ABOUT_APPS, *excused)]

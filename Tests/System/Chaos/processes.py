@@ -47,8 +47,8 @@ class Node:
         self.settings = launcher.folder / f"{name}.toml"
         zone, ip = zone_of(name), ip_of(name)
         others = [f"zones.{each} = {json.dumps(addresses(each))}" for each in ZONES if each != zone]
-        # One node of each zone has the other engine, which a released program may lack.
-        engine = ', engine = "direct"' if name.endswith("2") and program == launcher.program else ""
+        # One node of each zone has the other engine.
+        engine = ', engine = "direct"' if name.endswith("2") else ""
         self.settings.write_text("\n".join([
             f"nodes = {json.dumps(addresses(zone))}",
             *others,

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from cast import (
     BYSTANDER, FAILURES, INTERVAL, LEASE, MUTED, NODES, RACK, SCALED_DOWN, TIMEOUT, TTL,
-    UNPROBEABLE_KIND, Kind, Lever, State, Target, within, zone_of)
+    Kind, Lever, State, Target, within, zone_of)
 from history import EDGE, KEEPING_OUT, Effect, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 from truth import STORE_RETRY, Cluster, Life, during, surely_during
@@ -83,12 +83,6 @@ def found_dead(cluster: Cluster, kind: Kind, machine: str, dead: Spans) -> Spans
     return dead.lasted(late + OUT_IF_UNREACHABLE) & steady.lasted(watched)
 
 
-def finds_dead(cluster: Cluster, kind: Kind, node: str) -> bool:
-    """A node of 1.2 keeps dead instances, and probes no port for the nodes of a later release."""
-    released = cluster.history.released
-    return node not in released and (not released or bool(kind.check) or kind == UNPROBEABLE_KIND)
-
-
 def served(cluster: Cluster, target: Target, node: str) -> Iterator[tuple[Spans, set[str], str]]:
     """When the node must give the target's callers the instances of just these machines."""
     history, machines = cluster.history, set(target.machines)
@@ -98,12 +92,10 @@ def served(cluster: Cluster, target: Target, node: str) -> Iterator[tuple[Spans,
         return intersection(cluster.linked(each, nodes) for each in some) & cluster.connected(nodes)
 
     if lost := machines.intersection((*RACK, *SCALED_DOWN, BYSTANDER)):
-        if finds_dead(cluster, target.kind, node):
-            when = usable(machines - lost, NODES).lasted(OUT_IF_UNREACHABLE) & intersection(
-                found_dead(cluster, target.kind, each, cluster.dead(each)) for each in lost)
-            yield when, machines - lost, "does not send its callers to just the living machines"
-    # A node of 1.2 does not tell its peers which zones it cannot reach.
-    if lost and "b" not in (target.callers, zone_of(node)) and not within("a", history.released):
+        when = usable(machines - lost, NODES).lasted(OUT_IF_UNREACHABLE) & intersection(
+            found_dead(cluster, target.kind, each, cluster.dead(each)) for each in lost)
+        yield when, machines - lost, "does not send its callers to just the living machines"
+    if lost and "b" not in (target.callers, zone_of(node)):
         left = {each for each in machines if zone_of(each) != "b"}
         dark = intersection(cluster.dead(each) for each in machines - left) & intersection(
             surely_during(history.faults_of(each, Effect.KILL)) for each in within("b", NODES))
@@ -182,7 +174,7 @@ class Promises:
         return union(
             (~union(self.paths[node]) & self.cluster.up[node]).lasted(TIMEOUT).extended(MOMENT)
             & ~self.life.shown[node] & ALWAYS.since(self.life.shown[node])
-            for node in NODES if node not in self.cluster.history.released)
+            for node in NODES)
 
     def may_be_hidden(self) -> Spans:
         remove_after = self.life.instance.remove_after
@@ -232,8 +224,6 @@ class Promises:
     def unreachable(self, node: str) -> Spans:
         """The instance has timed out for so long that not even a mass time-out keeps it listed."""
         life, cluster = self.life, self.cluster
-        if not finds_dead(cluster, self.kind, node):
-            return NEVER
         # Without a check, a program that hangs with its port open is healthy.
         dead = (life.failing & ~life.evident if self.kind.check else life.dead) & self.undisturbed
         return (found_dead(cluster, self.kind, life.instance.machine, dead)
@@ -242,8 +232,6 @@ class Promises:
     def relisted(self, node: str) -> Spans:
         """An app that fails open lists again what has gone out during the same mass time-out."""
         life, cluster = self.life, self.cluster
-        if node in cluster.history.released:
-            return NEVER
         # Self-preservation is a mass time-out too, and a few late leases are enough for it.
         mass = cluster.mass_time_out[life.instance.zone] if self.kind.permanent else ALWAYS
         return (mass.since((~life.shown[node]).starts()) & ~life.evident

@@ -50,7 +50,7 @@ class Stage:
         self.operators = Operators(self.network, self.clock, self.history)
         self.steering = Steering(self.operators, plan.turns)
         self.callers = Callers(self.operators)
-        self.problems = Problems(self.clock, [each for each in NODES if each not in plan.released])
+        self.problems = Problems(self.clock)
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.agent: Agent | None = None
@@ -85,11 +85,10 @@ class Stage:
         if found := occasion(self.plan):
             self.agent = Agent(self.launcher, self.clock, *found)
             self.wait_for(self.agent.set_up)
-        if not self.plan.released:
-            self.wait_for(successor.set_up)
-            self.wait_for(partial(mirror.register_beside, self.operators))
-            self.mirror = mirror.Mirror(self.launcher, self.clock)
-            self.wait_for(self.mirror.unsettled)
+        self.wait_for(successor.set_up)
+        self.wait_for(partial(mirror.register_beside, self.operators))
+        self.mirror = mirror.Mirror(self.launcher, self.clock)
+        self.wait_for(self.mirror.unsettled)
 
     def start_nodes(self) -> None:
         """The last node of this release joins the running cluster with a foreign store."""
@@ -101,11 +100,10 @@ class Stage:
         for name in others:
             self.nodes[name].set(killed=False, paused=False, full=False)
         self.wait_for(partial(foreign.listing, others))
-        if not self.plan.released:
-            # A node that has met no other node has no history, and so cannot judge a store.
-            self.wait_for(partial(self.strangers, others))
-            for name in others:
-                self.clock.spawn(partial(foreign.require_unlisted, self.clock, name))
+        # A node that has met no other node has no history, and so cannot judge a store.
+        self.wait_for(partial(self.strangers, others))
+        for name in others:
+            self.clock.spawn(partial(foreign.require_unlisted, self.clock, name))
         if self.plan.joins_cut_off:
             self.network.cut(both_ways([last.name], others))
         last.set(killed=False, paused=False, full=False)
@@ -177,8 +175,7 @@ class Stage:
         self.problems.play()
         if self.agent:
             clock.spawn(self.agent.play)
-        if not plan.released:
-            clock.spawn(partial(successor.play, clock))
+        clock.spawn(partial(successor.play, clock))
         if self.mirror:
             self.mirror.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
@@ -310,8 +307,7 @@ class Stage:
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
             list(history.writes), list(history.beats), list(history.readings), sorted(stalls),
             list(history.orders), {app: list(turns) for app, turns in history.turns.items()},
-            list(history.shares), {app: list(each) for app, each in history.balances.items()},
-            self.plan.released)
+            list(history.shares), {app: list(each) for app, each in history.balances.items()})
 
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""

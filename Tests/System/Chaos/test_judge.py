@@ -118,8 +118,6 @@ class Judges(unittest.TestCase):
         history = history_of(*deaths(["am1", "am6", "am7", "am8", *MUTED]))
         self.assertEqual(broken(history, missing(30, 60)), set())
         self.assertEqual(broken(history, missing(35, 60)), {Guarantee.DEAD})
-        history.released = NODES
-        self.assertEqual(broken(history, missing(0, 0)), set())
 
     def test_a_dead_instance_without_a_check_leaves_if_its_port_has_accepted(self) -> None:
         for kind, deadline in ("lease", 30), ("unchecked", 56):
@@ -150,11 +148,6 @@ class Judges(unittest.TestCase):
         history = History((), 60, [*deaths(RACK), ALONE])
         self.assertEqual(misserved(history, "rack-checks", RACK, 52), set())
         self.assertEqual(misserved(history, "rack-checks", RACK, 55), set(NODES))
-
-    def test_a_mixed_cluster_is_judged_on_what_its_later_nodes_can_know(self) -> None:
-        history = History((), 60, deaths(RACK), released=("a1", "b1"))
-        self.assertEqual(misserved(history, "rack-checks", (), 0), {"a2", "a3", "b2"})
-        self.assertEqual(misserved(history, "rack-leases", (), 0), set())
 
     def test_a_lost_zone_earns_no_share(self) -> None:
         kills = [Fault(10, 60, Effect.KILL, node) for node in within("b", NODES)]

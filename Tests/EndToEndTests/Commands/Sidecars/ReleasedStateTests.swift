@@ -21,7 +21,8 @@ extension SideBySideTests {
                 let text = try String(contentsOf: fixture.appending(path: name), encoding: .utf8)
                 try state.write(name, Self.readdressed(text, to: nodePort.address))
             }
-            forwarder = try ForwarderProcess(to: [nodePort.address], flags: ["--state", state.path])
+            forwarder = try ForwarderProcess(
+                to: [nodePort.address], flags: ["--state", state.path])
         }
 
         /// A list names its nodes, and `forward` drops the lists of other nodes.
