@@ -15,6 +15,11 @@ struct HintTests {
         ("serve -host a", "'--host'"), ("set a b -weight 5", "'--meta weight=N'"),
         ("fetch -xh", "Unknown option '-xh'"), ("help drian", "'drain'"),
         ("help deregister", "'cancel'"),
+        ("register a --version 2 --addr http://h:1", "'--app-version'"),
+        ("run a --addr http://h:1 --version=2 -- ls", "'--app-version'"),
+        ("run a --addr http://h:1 --drain 500 -- ls", "Unknown option '--drain'"),
+        ("watch a --template t --output o --pause 70", "has a unit"),
+        ("top --interval 5", "has a unit"),
     ])
     func `a mistake is wrong usage, and gets a hint`(line: String, hint: String) throws {
         let ending = try #require(Parsed(line).ending)

@@ -26,7 +26,6 @@ struct DiscoveryCommand: ParsableCommand {
                 subcommands: [ServeCommand.self, CheckConfigCommand.self, TokenCommand.self]
                     + ClientCommands.forNodes)
         ] + ClientCommands.groups,
-        aliases: Aliases.flags,
         hints: [
             "deregister": "cancel", "unregister": "cancel", "remove": "cancel", "delete": "cancel",
             "update": "set", "list": "apps", "services": "apps", "instances": "fetch",

@@ -28,8 +28,7 @@ package enum Server {
         }.run()
     }
 
-    /// The settings in effect as lines of TOML, followed by comments about unwise, deprecated and
-    /// ignored ones.
+    /// The settings in effect as lines of TOML, followed by comments about unwise and ignored ones.
     package static func check(file: String) throws(ConfigurationProblems) -> [String] {
         let (environment, omission) = ServiceEnvironment.environment(forChecking: file)
         let loaded: Configuration.Loaded
@@ -46,7 +45,6 @@ package enum Server {
             + (try checkSchedules(loaded.configuration.scheduler))
             + loaded.configuration.advice.map { "# advice: \($0)" }
             + FilePermissions.warnings(about: loaded.configuration).map { "# warning: \($0)" }
-            + loaded.deprecations.map { "# warning: \($0)" }
             + loaded.ignoredKeys.map {
                 "# ignored: \($0) is used by bilibili/discovery only"
             }
@@ -97,7 +95,6 @@ package enum Server {
                 """)
         }
         for sentence in loaded.configuration.advice { logger.warning("\(sentence)") }
-        for warning in loaded.deprecations { logger.warning("\(warning)") }
         if !loaded.ignoredKeys.isEmpty {
             logger.debug(
                 "ignored settings that only bilibili/discovery uses",

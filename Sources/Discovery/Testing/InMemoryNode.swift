@@ -149,7 +149,7 @@ actor InMemoryNode: Transport {
     func register(
         _ appID: String, _ address: String, hostname: String, metadata: [String: String]
     ) async throws {
-        let registration = DiscoveryClient::Registration(
+        let registration = DiscoveryClient.Registration(
             appID: appID, addresses: [address], metadata: metadata)
         try check(await client(hostname).register(registration, at: ""))
     }
@@ -165,7 +165,7 @@ actor InMemoryNode: Transport {
     }
 
     /// Returns an empty list if the app is not registered.
-    func instances(of appID: String) async throws -> [DiscoveryClient::Instance] {
+    func instances(of appID: String) async throws -> [DiscoveryClient.Instance] {
         try await client("test").fetch(appID, at: "")
     }
 }

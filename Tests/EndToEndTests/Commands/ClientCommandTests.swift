@@ -49,6 +49,26 @@ extension SideBySideTests {
             #expect(try node.hostnames() == [])
         }
 
+        @Test func `an address without a scheme is written, and a weight of 0 is refused`() throws {
+            let node = try NodeProcess()
+            let key = ["demo.app", "h1"] + Command.place
+            let register = try Command.run(["register", "--addr", "h:1"] + key, node)
+            #expect(register.code == 0 && !register.errors.contains("warning"))
+            let set = try Command.run(["set", "--meta", "weight=0"] + key, node)
+            #expect(set.code == 64 && set.errors.contains("use discovery drain"))
+            let text = try node.get(NodeProcess.fetch("demo.app")).text
+            #expect(text.contains(#""addrs":["h:1"]"#) && !text.contains("weight"))
+        }
+
+        @Test func `a misnamed variable does not send a command to the default node`() throws {
+            let node = try NodeProcess()
+            let misnamed = ["DISCOVERY_SERVER": node.clientAddress]
+            let alone = try FinishedCommand(["nodes"], misnamed)
+            #expect(alone.code == 4 && alone.errors.contains("use DISCOVERY_NODES"))
+            let flag = try FinishedCommand(["nodes", "--server", node.clientAddress], misnamed)
+            #expect(flag.code == 0 && flag.errors.isEmpty)
+        }
+
         @Test func `exit codes tell scripts what happened, and the sentence tells people`() throws {
             let node = try NodeProcess()
             let key = ["--appid", "demo.app", "--hostname", "h1"] + Command.place

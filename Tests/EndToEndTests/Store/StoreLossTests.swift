@@ -79,15 +79,14 @@ extension SideBySideTests {
             #expect(try has(start(), "store_lost"))
         }
 
-        @Test(arguments: ["addrs_max = 1", "instances_max = 2"])
-        func `a mistyped limit loses no record`(limit: String) throws {
+        @Test func `a mistyped limit loses no record`() throws {
             var node = try start()
             let addresses = [("addrs", "tcp://a.invalid:1,tcp://a.invalid:2")]
             for name in ["h1", "h2", "h3"] {
                 #expect(try node.register(name, permanent + addresses).code == 0)
             }
             #expect(node.stop() == .exited(0))
-            node = try start("[registry]\n\(limit)\n")
+            node = try start("[registry]\naddrs_max = 1\n")
             try node.waitUntilSaved()
             #expect(node.stop() == .exited(0))
             #expect(try start().hostnames() == ["h1", "h2", "h3"])

@@ -32,7 +32,7 @@ import Testing
 
     @Test func `every key that the manual names exists`() throws {
         let tables = Set(defaults.knownKeys.map { $0.prefix { $0 != "." } })
-        let known = defaults.knownKeys + Aliases.keys.map(\.old) + Aliases.retiredKeys.map(\.key)
+        let known = defaults.knownKeys
         var count = 0
         for page in try ManualPage.all() {
             for span in page.spans {
@@ -60,9 +60,7 @@ import Testing
                         let text = block.text.replacing("…", with: hash)
                         _ = try Principals(try ConfigurationFile(path: "auth.toml", text: text))
                     } else {
-                        let loaded = try Samples.load(
-                            block.text, environment: variables, machine: machine)
-                        #expect(loaded.deprecations == [])
+                        _ = try Samples.load(block.text, environment: variables, machine: machine)
                     }
                 }
                 count += 1

@@ -1,5 +1,6 @@
 """`discovery mirror eureka` between the recorded responses of a real Eureka and a node."""
 import base64
+import contextlib
 import copy
 import gzip
 import http.server
@@ -203,9 +204,24 @@ def test_a_zone_that_joins_later_gets_its_copies(programs, node):
     eventually(lambda: '"zone":"b"' in get(url) and '"zone":"sh001"' not in get(url), 30)
 
 
+def fill(node: str, size: int, count: int = 1_000) -> str:
+    """Registers instances until the node refuses one, and returns the last that it has taken."""
+    taken = ""
+    with contextlib.suppress(AssertionError):
+        for name in (f"{size}-{number}" for number in range(count)):
+            register(node, "filler", name, "tcp://a.invalid:1", "dev", "sh001", {"a": "x" * size})
+            taken = name
+    return taken
+
+
 def test_a_full_node_gets_room_when_a_missing_copy_has_had_its_time(programs, tmp_path):
     """Each refusal ends the mirror's round, which must not stop the count."""
-    node = start_target(programs, tmp_path, "registry.instances_max = 4\n")
+    node = start_target(programs, tmp_path, "limits.memory_megabytes = 64\n")
+    # The last instance may exceed the limit, so it is a small one. Then some of six copies fit.
+    room = fill(node, 3_000, count=1)
+    post(node, "cancel", env="dev", zone="sh001", appid="filler", hostname=fill(node, 55_000))
+    fill(node, 0)
+    post(node, "cancel", env="dev", zone="sh001", appid="filler", hostname=room)
     eureka = Eureka("empty")
     eureka.show(*[shop(instanceId=f"old-{number}") for number in range(6)])
     mirror = Mirror(programs, "eureka", eureka.url, node, "--keep-missing", "3s")

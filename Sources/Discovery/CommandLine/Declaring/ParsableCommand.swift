@@ -1,5 +1,3 @@
-package import DiscoveryShared
-
 /// A struct whose properties declare a part of a command line, with `@Option`, `@Flag`, `@Argument`
 /// and `@OptionGroup`.
 package protocol ParsableArguments: SendableMetatype {
@@ -28,22 +26,19 @@ package struct CommandConfiguration: Sendable {
     /// What `--version` prints. Only the program's own configuration has a version.
     package let version: String?
     let groups: [CommandGroup]
-    /// The deprecated options of all subcommands. Only the program's configuration has aliases.
-    let aliases: [Aliases.Flag]
     /// Words that people try as a subcommand or an option, and what they mean.
     let hints: [String: String]
 
     package init(
         commandName: String, abstract: String, discussion: String = "", version: String? = nil,
         subcommands: [any ParsableCommand.Type] = [], groupedSubcommands: [CommandGroup] = [],
-        aliases: [Aliases.Flag] = [], hints: [String: String] = [:]
+        hints: [String: String] = [:]
     ) {
         self.commandName = commandName
         self.abstract = abstract
         self.discussion = discussion
         self.version = version
         groups = [CommandGroup(name: nil, subcommands: subcommands)] + groupedSubcommands
-        self.aliases = aliases
         self.hints = hints
     }
 

@@ -1,5 +1,3 @@
-internal import DiscoveryShared
-
 /// Makes a command from the words behind its name.
 struct Parser {
     let node: CommandNode
@@ -13,9 +11,7 @@ struct Parser {
         }
         let command = node.type.init()
         let parameters = command.parameters
-        let name = node.path.dropFirst().joined(separator: " ")
-        let aliases = node.root.configuration.aliases.filter { $0.commands.contains(name) }
-        let words = try Words(arguments, parameters: parameters, aliases: aliases, warn: warn)
+        let words = try Words(arguments, parameters: parameters)
         try checkRepetitions(in: words, of: parameters)
 
         let (positioned, surplus) = position(words, among: parameters)

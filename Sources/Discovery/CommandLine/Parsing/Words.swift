@@ -1,5 +1,3 @@
-internal import DiscoveryShared
-
 /// A word that begins with a dash, split at its first equals sign.
 struct OptionWord {
     /// The name with its dashes.
@@ -31,13 +29,9 @@ struct Words {
     /// The words behind the first `--`.
     let trailing: ArraySlice<String>
 
-    init(
-        _ words: ArraySlice<String>, parameters: [Parameter], aliases: [Aliases.Flag],
-        warn: (String) -> Void
-    ) throws(ValidationError) {
+    init(_ words: ArraySlice<String>, parameters: [Parameter]) throws(ValidationError) {
         var rest = words.prefix { $0 != "--" }
         trailing = words[rest.endIndex...].dropFirst()
-        let typedNames = Set(rest.compactMap { OptionWord($0)?.name })
         let named = Dictionary(
             uniqueKeysWithValues: parameters.flatMap { one in one.spellings.map { ($0, one) } })
         while let word = rest.popFirst() {
@@ -45,13 +39,7 @@ struct Words {
                 values.append(word)
                 continue
             }
-            // An alias needs a value: without a value, `--version` is the built-in flag.
-            if let alias = aliases.first(where: { $0.old == option.name }),
-                let parameter = named[alias.new], let old = option.attached ?? rest.popValue()
-            {
-                let value = alias.translate(old, beside: typedNames, warn: warn)
-                if let value { assignments.append((parameter, value)) }
-            } else if let parameter = named[option.name] {
+            if let parameter = named[option.name] {
                 assignments.append((parameter, try rest.popValue(of: option, for: parameter)))
             } else {
                 undeclared.append(option)
@@ -73,23 +61,5 @@ extension ArraySlice<String> {
         }
         guard let value = option.value ?? popValue() else { throw .missingValue(of: parameter) }
         return value
-    }
-}
-
-extension Aliases.Flag {
-    /// The value for the new option. Nil if the new option is given too, because that option wins.
-    fileprivate func translate(
-        _ value: String, beside typedNames: Set<String>, warn: (String) -> Void
-    ) -> String? {
-        if old != new, typedNames.contains(new) {
-            warn(Aliases.Name(old: old, new: new).warning(isOverruled: true))
-            return nil
-        }
-        var newValue = value
-        // `0` is a valid time without a unit.
-        if let unit, value != "0", let number = Int(value) { newValue = "\(number)\(unit)" }
-        let change = Aliases.Name(old: "\(old) \(value)", new: "\(new) \(newValue)")
-        if change.old != change.new { warn(change.warning(isOverruled: false)) }
-        return newValue
     }
 }

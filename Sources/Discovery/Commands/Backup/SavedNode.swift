@@ -5,7 +5,7 @@ internal import DiscoveryWire
 /// `DISCOVERY_NODES`, so an operator may well believe that `backup` does too.
 struct SavedNode {
     private let admin: ServerAddress
-    /// Nil for a node before release 1.4.
+    /// Nil if the node does not tell its name.
     private var own: API.Member?
 
     init(admin: ServerAddress, _ caller: RegistryConnection) {
@@ -31,11 +31,9 @@ struct SavedNode {
 
     /// Nil without `DISCOVERY_NODES`, and for a node of their cluster.
     var warning: String? {
-        guard let variable = DeprecatedUsage.nodesVariable(), !isAmong(variable.value) else {
-            return nil
-        }
+        guard let nodes = Environment["DISCOVERY_NODES"], !isAmong(nodes) else { return nil }
         // The node may be one of them, and a call for its name or for theirs may have failed.
-        return "warning: cannot confirm that \(title) is one of \(variable.name); --admin or "
+        return "warning: cannot confirm that \(title) is one of DISCOVERY_NODES; --admin or "
             + "DISCOVERY_ADMIN chooses the node to save"
     }
 

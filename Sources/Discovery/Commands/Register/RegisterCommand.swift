@@ -76,9 +76,6 @@ struct RegisterCommand: ClientCommand {
                 Pair(key: Declarations.removeAfterKey, value: TimeArgument.forNodes(removeAfter)))
         }
         let meta = try registration.declare(given, addresses: addr).metadata
-        if addr.contains(where: { !$0.contains("://") }) {
-            DeprecatedUsage.warn(Aliases.addressWithoutScheme)
-        }
         let registry = try nodes.connect()
         let key = try instance.key(at: registry)
         let own = [

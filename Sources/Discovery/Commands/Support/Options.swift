@@ -28,10 +28,13 @@ struct NodeOptions: ParsableArguments {
 
     var addresses: [ServerAddress] {
         get throws(CommandFailure) {
-            let variable = server == nil ? DeprecatedUsage.nodesVariable() : nil
+            let given = server ?? Environment["DISCOVERY_NODES"]
+            // People derive this name from the flag. The default node may be of another cluster.
+            if given == nil, Environment["DISCOVERY_SERVER"] != nil {
+                throw .broken("DISCOVERY_SERVER is no variable of discovery; use DISCOVERY_NODES")
+            }
             return try NodeOptions.addresses(
-                server ?? variable?.value ?? "\(ServerAddress.defaultNode)",
-                of: "--server or \(variable?.name ?? Aliases.nodesVariable.new)")
+                given ?? "\(ServerAddress.defaultNode)", of: "--server or DISCOVERY_NODES")
         }
     }
 

@@ -28,10 +28,6 @@ extension Configuration {
             Self.filesReserved + node.checkSocketsMax + loops * Self.filesReservedPerLoop
             + nodeCount * Self.filesReservedPerNode
         let fitting = max(machine.filesMax - reserved, Self.connectionsMin)
-        reader.clamp(
-            "limits.connections_max",
-            from: Aliases.connectionsRange(filesMax: machine.filesMax, nodes: nodeCount),
-            to: 1...fitting)
         http.connectionsMax = reader.integer(
             "limits.connections_max", default: fitting, in: 1...fitting,
             because: "ulimit -n lets the process open \(machine.filesMax) files, and \(reserved) "

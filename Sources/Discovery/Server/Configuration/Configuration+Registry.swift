@@ -37,9 +37,7 @@ extension Configuration {
         }
         reader.seconds("registry.tombstone_seconds", &node.tombstoneLifetime, in: 60...604_800)
         // Not 0, because a deregistration without its tombstone cannot be told to other nodes.
-        let tombstones = 1_000...10_000_000
-        reader.clamp("registry.tombstones_max", from: Aliases.tombstonesRange, to: tombstones)
-        reader.integer("registry.tombstones_max", &node.tombstonesMax, in: tombstones)
+        reader.integer("registry.tombstones_max", &node.tombstonesMax, in: 1_000...10_000_000)
         reader.integer(
             "registry.metadata_bytes_max", &node.metadataBytesMax, in: 256...60_000)
         wire.limits.metadataBytesMax = node.metadataBytesMax

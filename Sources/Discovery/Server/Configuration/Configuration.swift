@@ -109,8 +109,6 @@ extension Configuration {
         var effective: [EffectiveSetting]
         /// Keys of bilibili/discovery that were found in the file and mean nothing here.
         var ignoredKeys: [String]
-        /// One warning for each old name or value in the file.
-        var deprecations: [String]
         /// Every key that may stand in a file, spelled as documented.
         var knownKeys: [String]
         /// The keys that are not left to their defaults, in lower case.
@@ -133,7 +131,6 @@ extension Configuration {
             for entry in file.entries { reader.add(entry) }
             for table in file.tables { reader.add(table: table) }
         }
-        for alias in Aliases.keys { reader.rename(alias) }
         for entry in flags.entries { reader.override(with: entry) }
         let isTrial = file == nil && flags.isPlaceless && environment.isPlaceless
         for entry in environment.entries where !isTrial || entry.key != "nodes" {
@@ -152,7 +149,7 @@ extension Configuration {
         }
         return Loaded(
             configuration: configuration, effective: reader.effective,
-            ignoredKeys: reader.ignoredKeys, deprecations: reader.deprecations,
+            ignoredKeys: reader.ignoredKeys,
             knownKeys: reader.knownKeys, givenKeys: reader.givenKeys, isTrial: isTrial)
     }
 
@@ -219,7 +216,6 @@ extension Configuration {
         store = StoreSettings(reading: &reader)
         auditFile = reader.path("audit.file")
         log = LogSettings(reading: &reader)
-        for retired in Aliases.retiredKeys { reader.read(retired, into: &node) }
         node.region = identity.region
         node.version = Version.number
         node.zone = identity.zone

@@ -38,8 +38,6 @@ struct SettingReader {
     /// Keys in the order of the first question about them.
     private(set) var knownKeys: [String] = []
     private(set) var ignoredKeys: [String] = []
-    /// One warning for each old name or value in use.
-    private(set) var deprecations: [String] = []
     private(set) var effective: [EffectiveSetting] = []
     /// The origin that errors name for a missing setting.
     private let origin: String
@@ -98,45 +96,6 @@ extension SettingReader {
         case nil, .string(""), .list([]): override(with: entry)
         case .string, .integer, .boolean, .list, .day, .table, .other: return
         }
-    }
-}
-
-// MARK: Aliases
-
-extension SettingReader {
-    /// Moves the value of an old key to the new one, unless that has its own. Errors go on naming
-    /// the key as it is written.
-    mutating func rename(_ alias: Aliases.Name) {
-        let (old, new) = (alias.old.lowercased(), alias.new.lowercased())
-        guard let entry = entries.removeValue(forKey: old) else { return }
-        order.removeAll { $0 == old }
-        deprecations.append(alias.warning(isOverruled: entries[new] != nil))
-        if entries[new] != nil { return }
-        entries[new] = entry
-        order.append(new)
-    }
-
-    /// Puts a retired key into effect. Only a key that is given counts as known and is printed.
-    mutating func read(_ retired: Aliases.RetiredKey, into settings: inout NodeSettings) {
-        guard entries[retired.key.lowercased()] != nil else { return }
-        deprecations.append("\(retired.key) is deprecated; \(retired.remedy)")
-        let value = integer(retired.key, default: retired.range.upperBound, in: retired.range)
-        retired.apply(&settings, value)
-    }
-
-    /// Replaces a number that only a released version allowed by the nearest one in `range`. Call
-    /// this before the question about the key.
-    mutating func clamp(_ key: String, from released: ClosedRange<Int>, to range: ClosedRange<Int>)
-    {
-        let path = key.lowercased()
-        guard case .integer(let number) = entries[path]?.value, released.contains(number),
-            !range.contains(number)
-        else { return }
-        let nearest = min(max(number, range.lowerBound), range.upperBound)
-        entries[path]?.value = .integer(nearest)
-        deprecations.append(
-            "\(key) = \(number) is deprecated, and \(nearest) is in effect; use "
-                + Rule.range(range))
     }
 }
 

@@ -81,7 +81,7 @@ final class SettingsReloader: Sendable {
         let warnings = try services.apply(loaded.configuration, changed: taken)
         for key in taken { values[key] = new[key] }
         if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
-        return Self.sentences(taken, changed.subtracting(taken)) + warnings + loaded.deprecations
+        return Self.sentences(taken, changed.subtracting(taken)) + warnings
     }
 
     /// The login of the admin port lasts until a restart, so somebody must keep a token for it.

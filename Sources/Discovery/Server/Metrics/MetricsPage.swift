@@ -171,7 +171,6 @@ struct MetricsPage: Sendable {
             "discovery_limit_refusals_total",
             help: "Requests refused because of the memory limit, or of a limit on a count.",
             UInt64(statistics.refusedForMemory + statistics.refusedForCount))
-        for (name, help) in Aliases.retiredCounters { text.counter(name, help: help, 0) }
     }
 
     private func writeLoops(_ loops: [LoopStatistics], _ text: inout PrometheusText) {

@@ -192,11 +192,14 @@ extension SideBySideTests {
         }
 
         @Test func `pods that a full node refuses do not each wait for a node that hangs`() throws {
-            let node = try NodeProcess("registry.instances_max = 4")
+            let node = try NodeProcess("limits.memory_megabytes = 64")
             let (listener, port) = try LoopbackSocket.listen()
             defer { close(listener) }
             let importer = try start(node, "--server", "127.0.0.1:\(node.port),127.0.0.1:\(port)")
             #expect(try node.lists("a", "b", "c"))
+            let metadata = #"{"a":"\#(String(repeating: "x", count: 55_000))"}"#
+            let filler = [("appid", "filler"), ("metadata", metadata)]
+            try #require(try (0..<1_000).contains { try node.register("\($0)", filler).code != 0 })
             api.put("many", (0..<400).map { SliceText.pod("m\($0)") }, app: "many")
             api.put("two", [SliceText.pod("c", "10.0.0.1", SliceText.terminating)])
             #expect(try node.lists("a", "b") && importer.shows("pods_refused", 399...))

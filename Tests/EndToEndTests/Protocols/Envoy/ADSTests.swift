@@ -187,16 +187,6 @@ extension SideBySideTests {
             #expect(try ads.endpoints() == ["demo.app"])
         }
 
-        @Test func `a name that meets a limit for a whole hold ends its stream`() throws {
-            let node = try NodeProcess(on + "polls.hold_seconds = 1\npolls.waiters_max = 1")
-            let ads = try ADS(node)
-            ads.ask(XDS.endpoints, ["one", "two", "three"])
-            var event = ads.event
-            while case .message? = event { event = ads.event }
-            guard case .status(8, let text)? = event else { throw Failure("no refusal") }
-            #expect(try text.contains("polls.waiters_max") && node.holds(0))
-        }
-
         @Test(arguments: [["demo.app"], ["demo.app", "other"]])
         func `a client keeps its list at a node that has an older one`(names: [String]) throws {
             let (behind, ahead) = (try NodeProcess(on), try NodeProcess(on))
