@@ -29,7 +29,7 @@ public struct HealthCheck: Sendable, Hashable {
             declaration: "\(target) \(options(interval, timeout, failures, successes))")
     }
 
-    /// A call of `grpc.health.v1.Health` that has to return `SERVING`. Needs nodes of 1.2.
+    /// A call of `grpc.health.v1.Health` that has to return `SERVING`.
     ///
     /// - Parameter target: a URL like `grpc://host:port/service`, or `grpcs://…` for TLS; nil for
     ///   the whole server at the first such address of the instance.

@@ -49,7 +49,7 @@ public struct Registration: Sendable {
     /// gets. Consumers can choose by `cluster` or `color`: see `Picker.Options.require`.
     public var metadata: [String: String] = [:]
     public var status = InstanceStatus.up
-    /// At most 8. Nodes of release 1.0 and Go nodes make none.
+    /// At most 8. bilibili nodes make none.
     public var checks: [HealthCheck] = []
     /// How long the instance lives without a renewal, from 5 s to an hour; nil for the node's
     /// lease. The client renews three times as often.

@@ -52,21 +52,16 @@ struct InstanceStoryTests {
     }
 
     @Test(arguments: [
-        (#""status":1,"drained":false,"silent_milliseconds":9"#, "h1 is serving."),
+        (#""status":1,"state":"serving","silent_milliseconds":9"#, "h1 is serving."),
         (#""status":2,"drained":false,"silent_milliseconds":9"#, "it is marked as not ready"),
         (#""status":2,"drained":true,"silent_milliseconds":9"#, "a drain keeps it out"),
         (#""status":1,"overdue":true,"silent_milliseconds":70000"#, "and will be evicted soon"),
-        (#""status":1,"checks":[]"#, "h1 is serving. It is not checked."),
+        (#""status":1,"state":"serving","checks":[]"#, "h1 is serving. It is not checked."),
         (#""status":1,"liveness":"unknown""#, "no node can tell whether it is alive"),
     ])
     func `a registered instance is described as it is`(_ fields: String, _ words: String) throws {
         let story = try story(registered, instance: fields)
         #expect(try #require(story.sentence).contains(words))
-    }
-
-    @Test func `an older node does not say whether an instance is checked`() throws {
-        let story = try story(registered, instance: #""status":1"#)
-        #expect(story.sentence == "h1 is serving.")
     }
 
     @Test func `two programs with one hostname are suspected`() throws {

@@ -86,7 +86,7 @@ extension API.Consumers {
         if isTruncated { causes.append("a limit or an ACL has left consumers out") }
         if !unheard.isEmpty {
             causes.append(
-                "these nodes do not answer, or are older than release 1.3: "
+                "these nodes do not answer, or are bilibili nodes: "
                     + unheard.joined(separator: ", "))
         }
         return ["The list may be incomplete:"] + causes.map { "- \($0)" }

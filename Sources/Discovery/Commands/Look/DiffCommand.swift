@@ -40,7 +40,7 @@ struct DiffCommand: ClientCommand {
             try RegistryConnection(
                 try NodeOptions.addresses(text, of: "the \(place) argument"), until: deadline)
         }
-        // An earlier release shows no unlisted instances, which is no difference.
+        // A bilibili node shows no unlisted instances, which is no difference.
         var format = "held"
         for registry in both where try registry.askIfServed(.registered) == nil { format = "" }
         let held = try both.map { registry throws(CommandFailure) in

@@ -167,6 +167,6 @@ struct EventPrinter {
             nodes.isEmpty
                 ? "all nodes answer again"
                 : "events and authors may be missing, because these nodes do not answer or are "
-                    + "older than release 1.3: \(nodes.joined(separator: ", "))")
+                    + "bilibili nodes: \(nodes.joined(separator: ", "))")
     }
 }

@@ -17,7 +17,7 @@ struct HealthyCount {
         throws(CommandFailure)
     {
         table = InstanceTable(try registry.listing(app.fields + [("zone", zone ?? "")]))
-        // Asked after the list, so that no new instance counts. Nodes before 1.5 cannot tell.
+        // Asked after the list, so that no new instance counts. A bilibili node cannot tell.
         let response = try registry.askIfServed(.unchecked, app.fields)
         let unchecked = Set(try response?.data([API.Instance].self).map(\.key.names) ?? [])
         for (instance, standing) in table.rows {
@@ -39,9 +39,7 @@ struct HealthyCount {
     private static func obstacle(of instance: API.Instance, _ standing: API.NotServing) -> String? {
         let isExcluded = standing.state == InstanceState.excluded.name
         let isAlive = standing.liveness == Liveness.healthy.name
-        if isAlive, standing.causes?.allSatisfy({ $0 == Cause.split.name }) ?? isExcluded {
-            return nil
-        }
+        if isAlive, standing.causes.allSatisfy({ $0 == Cause.split.name }) { return nil }
         let state = isExcluded ? (isAlive ? InstanceState.waiting : .unknown).name : standing.state
         let cause = InstanceTable.cause(of: instance, standing)
         return cause.isEmpty ? state : "\(state): \(cause)"

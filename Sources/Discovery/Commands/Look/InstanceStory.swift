@@ -66,7 +66,7 @@ struct InstanceStory {
     private func presence(_ hostname: String) -> String? {
         guard let instance = story.instances.first else { return nil }
         let since = instance.critical.map { " since \(LocalTime.text($0.since))" } ?? ""
-        let state = "\(hostname) is \(instance.stateName)\(since)"
+        let state = "\(hostname) is \(instance.state)\(since)"
         let drain = events.last { $0.kind == .drained }?.text
         let causes = instance.causes(drain: drain).joined(separator: "; ")
         let idle = instance.idleCause(isCalledFromNodeZones: !remoteZones.contains(instance.zone))
@@ -88,7 +88,7 @@ struct InstanceStory {
         let overdue =
             "It has sent no heartbeat for \(instance.ageMilliseconds / 1000) s, \(fate)."
         let checking =
-            instance.checks?.isEmpty == true
+            instance.checks.isEmpty
             ? "It is not checked." : instance.checker.map { "\($0) checks it." }
         let warning = instance.causes().isEmpty ? instance.warning : nil
         let unlisted =

@@ -32,7 +32,7 @@ struct InstanceTable {
         }
     }
 
-    /// The mark has the warning of a serving instance, and all that an earlier release explains.
+    /// The mark has the warning of a serving instance, and all that a bilibili node explains.
     static func cause(of instance: API.Instance, _ standing: API.NotServing) -> String {
         standing.explanation ?? instance.metadata[Health.markKey] ?? ""
     }

@@ -10,8 +10,7 @@ struct ConsumerAdvice {
     private let app: String
     let consumers: [API.Consumer]
 
-    /// Nil if the node does not tell: the action is in force by now, and a node before 1.3 knows no
-    /// consumers.
+    /// Nil if the node does not tell: the action is in force by now, so its command must not fail.
     init?(of app: API.AppName, at registry: RegistryConnection) {
         do throws(CommandFailure) {
             consumers = try registry.ask(.consumers, app.fields, seconds: 10).data(

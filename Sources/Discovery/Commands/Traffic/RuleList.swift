@@ -55,11 +55,8 @@ struct RuleList {
         body.rules.removeAll { $0.env ?? env != env }
         body.files.removeAll { $0.app.env != env }
         body.maintenances.removeAll { $0.env != env }
-        // An earlier release does not say which app a warning is about, so all its warnings stay.
-        if !all.warnedApps.isEmpty {
-            body.warnings = zip(all.warnings, all.warnedApps).filter { $1.env == env }.map(\.0)
-            body.warnedApps.removeAll { $0.env != env }
-        }
+        body.warnings = zip(all.warnings, all.warnedApps).filter { $1.env == env }.map(\.0)
+        body.warnedApps.removeAll { $0.env != env }
         // A node joins the spilling zones of all envs, and only a rule makes requests spill over.
         let envs = Set(all.rules.filter { $0.spillOver ?? 0 > 0 }.map(\.env))
         if !envs.contains(env) { body.spilling = [] }

@@ -38,7 +38,7 @@ struct RuleOptions: ParsableArguments {
         let response = try registry.ask(route, all).checked(nothing)
         if format.json { return try format.show(response.rawData) }
         var report = try response.data(API.RuleReport.self)
-        // bilibili nodes follow a split that only excludes, unless an earlier release undoes that.
+        // bilibili nodes follow a split that only excludes.
         if !report.unable.isEmpty, report.rule.onlyExcludes,
             Set(report.unable).isSubset(of: registry.bilibiliNodes())
         {

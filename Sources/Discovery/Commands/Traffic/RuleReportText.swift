@@ -29,7 +29,7 @@ extension API.RuleReport {
     }
 
     private var versions: [String] {
-        guard let rows = values ?? subsets, !rows.isEmpty else { return [] }
+        guard let rows = values, !rows.isEmpty else { return [] }
         var table = TextTable("ZONE", by?.uppercased() ?? "", "INSTANCES", "BEFORE", "AFTER")
         for row in rows {
             table.add(

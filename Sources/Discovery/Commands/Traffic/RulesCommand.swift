@@ -42,17 +42,15 @@ struct RulesCommand: ClientCommand {
         if rows.isEmpty { CommandOutput.note("no drain or traffic rule is in force") }
     }
 
-    /// A node before release 1.6 ignores the app, and needs the right to read all apps.
     private func drains(of list: RuleList, at registry: RegistryConnection) throws(CommandFailure)
         -> ([API.Drain], Coverage)
     {
         let response = try registry.ask(
             .drains, [("env", list.env ?? ""), ("appid", list.appID ?? "")])
         if response.code == -403 { return ([], .cut) }
-        let drains = try response.data([API.Drain].self).filter {
-            $0.key.env == list.env ?? $0.key.env && $0.key.appid == list.appID ?? $0.key.appid
-        }
-        return (drains, .whole)
+        // Without an app, a node gives the drains of all envs.
+        let drains = try response.data([API.Drain].self)
+        return (drains.filter { $0.key.env == list.env ?? $0.key.env }, .whole)
     }
 
     private static func row(of drain: API.Drain) -> [String] {

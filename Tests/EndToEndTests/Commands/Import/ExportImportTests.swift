@@ -89,7 +89,7 @@ extension SideBySideTests {
         private func states() throws -> [String] {
             let answer = try node.get("/discovery/search?env=dev").text
             return try API.Listing(json: try JSONTree.read(answer.utf8.span, "it")).rows.map {
-                "\($0.key.hostname) \($1.causes ?? [])"
+                "\($0.key.hostname) \($1.causes)"
             }
         }
 

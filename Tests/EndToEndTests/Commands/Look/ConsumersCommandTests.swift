@@ -79,7 +79,7 @@ extension SideBySideTests {
             let told = try run(["consumers", "demo.app"], group[0]).output
             #expect(
                 told.contains("may be incomplete")
-                    && told.contains("1.3: \(group.seats[2].address)"))
+                    && told.contains("nodes: \(group.seats[2].address)"))
         }
 
         @Test func `watch is a consumer, and a name cannot steer the terminal`() throws {

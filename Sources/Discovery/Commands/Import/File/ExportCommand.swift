@@ -34,16 +34,10 @@ struct ExportCommand: ClientCommand {
             CommandOutput.note(
                 "warning: \(response.node) has just started empty, and may still lack instances")
         }
-        // Nodes before 1.3 ignore the format, so their drains and marks are taken out here.
-        var drained: [[String]: Int] = [:]
-        if let response = try registry.askIfServed(.drains), response.code == 0 {
-            for drain in try response.data([API.Drain].self) where drain.status > 0 {
-                drained[drain.key.names] = drain.status
-            }
-        }
+        // A bilibili node ignores the format, and shows the marks that its peers have added.
         for held in try HeldInstances.all(format: "registered", at: registry)
         where held.key.env == env ?? held.key.env {
-            try format.show(held.unmarked(status: drained[held.key.names]).tree.sorted)
+            try format.show(held.unmarked.tree.sorted)
         }
     }
 }

@@ -9,7 +9,7 @@ struct ImportLine {
     private(set) var change: InstanceChange?
     /// Why the node would refuse to change the instance.
     private(set) var refusal: String?
-    /// Nodes before release 1.5 can only replace a whole instance.
+    /// A bilibili node can only replace a whole instance.
     private(set) var route = Route.register
 
     init(number: Int, instance: API.Instance) { (self.number, self.instance) = (number, instance) }
@@ -67,7 +67,7 @@ struct ImportLine {
         guard
             let response = try registry.askIfServed(.edit, instance.fields + [("dry_run", "true")])
         else {
-            var after = WantedInstance(instance.unmarked(status: nil))
+            var after = WantedInstance(instance.unmarked)
             for kind in OperatorActions.Kind.allCases {
                 let kept = String(decoding: kind.entry(nil).key, as: UTF8.self)
                 after.metadata[kept] = before.metadata[kept]

@@ -37,7 +37,8 @@ struct ImportedInstances: Sendable {
         let all = data.instances.lazy.map {
             (ImportKey(app: $0.appid, zone: $0.zone, hostname: $0.hostname), WantedInstance($0))
         }
-        return (Dictionary(all) { $1 }, Coverage(isTruncated: data.isTruncated))
+        // A list counts as whole only if the node says so.
+        return (Dictionary(all) { $1 }, Coverage(isTruncated: data.isTruncated != false))
     }
 
     /// Nil as for `read`.

@@ -51,7 +51,7 @@ struct ClusterStatus {
             nodes[index].responds = true
             problems += status.problems.map { ClusterProblem($0, reportedBy: node.name) }
             omittedCount = max(omittedCount, status.moreProblems)
-            if status.moreBlocking ?? status.moreProblems > 0 { mayOmitObstacle = true }
+            if status.moreBlocking ?? 0 > 0 { mayOmitObstacle = true }
             for peer in status.nodes.dropFirst() { take(peer) }
             guard let known, known != registeredCount else { return }
             let cause = "\(node.title) knows \(known) nodes instead of \(registeredCount)"
@@ -97,8 +97,11 @@ struct ClusterStatus {
         if let response = try registry.askIfServed(.status, seconds: seconds) {
             return (try response.data(), count)
         }
+        guard node.isBilibili else {
+            throw .inconclusive("it has no route \(Route.status.name), so its release is too old")
+        }
         var status = API.Status()
-        status.problems = try EarlierNode(node: node, registry: registry).problems(among: all)
+        status.problems = try BilibiliNode(node: node, registry: registry).problems(among: all)
             .map(API.Problem.init)
         return (status, count)
     }

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// The instances that a node holds. A node before release 1.5 leaves out the unlisted ones.
+/// The instances that a node holds. A bilibili node has no unlisted instances.
 enum HeldInstances {
     /// Reading some million instances takes a while, and a first node may be frozen.
     static let seconds = 3 * Route.fetchAll.seconds
@@ -23,19 +23,16 @@ enum HeldInstances {
         if let response = try registry.askIfServed(.registered, app.fields) {
             return try response.data()
         }
-        // A drain or a failure is no part of a registration. Before 1.3, no node tells the cause.
-        return try registry.listing(app.fields).rows.map { instance, standing in
-            instance.unmarked(
-                status: standing.causes.map { $0.contains(Cause.client.name) ? 2 : 1 })
-        }
+        // A bilibili node has only the listed form.
+        return try registry.listing(app.fields).rows.map(\.instance.unmarked)
     }
 }
 
 extension API.Instance {
-    /// Without what a node adds to a listed instance. `status`: the client's own, if it is known.
-    func unmarked(status own: Int?) -> API.Instance {
+    /// Without what a node adds to a listed instance.
+    var unmarked: API.Instance {
         var instance = self
-        instance.status = own ?? (metadata[Health.markKey] == nil ? status : 1)
+        if metadata[Health.markKey] != nil { instance.status = 1 }
         instance.metadata.entries.removeAll { [Health.markKey, DrainMark.key].contains($0.name) }
         return instance
     }

@@ -19,8 +19,9 @@ struct NodeResponse {
         case .success(let reply) where (400..<500).contains(reply.status):
             var text = String(decoding: reply.body.prefix(200), as: UTF8.self)
             if !node.path.isEmpty { text += "; is \(node.path) before /discovery right?" }
-            if reply.status == 404, let release = route.release {
-                text = "\(route.name) needs a node of release \(release) or later (\(text))"
+            if reply.status == 404, !route.isOfBilibili {
+                text =
+                    "no route \(route.name): is this a bilibili node, or an old release? (\(text))"
             }
             throw .refused(code: reply.status, message: text)
         case .success(let reply):

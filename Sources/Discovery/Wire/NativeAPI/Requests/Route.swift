@@ -73,16 +73,9 @@ package enum Route: UInt8, CaseIterable, Sendable {
         }
     }
 
-    /// The first release that serves the route; nil if bilibili nodes serve it too.
-    package var release: String? {
-        switch self {
-        case .register, .renew, .cancel, .set, .fetch, .fetchs, .fetchAll, .poll, .polls, .nodes:
-            nil
-        case .balance, .exchange, .drain, .undrain, .drains, .why: "1.0"
-        case .schedule, .evacuate, .rules, .imported: "1.2"
-        case .events, .consumers, .split, .warmUp: "1.3"
-        case .splitUpdate, .status, .search: "1.4"
-        case .edit, .registered, .unchecked: "1.5"
-        }
+    /// Whether bilibili nodes serve the route too.
+    package var isOfBilibili: Bool {
+        [.register, .renew, .cancel, .set, .fetch, .fetchs, .fetchAll, .poll, .polls, .nodes]
+            .contains(self)
     }
 }

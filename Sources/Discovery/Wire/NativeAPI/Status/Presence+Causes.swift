@@ -2,11 +2,6 @@ import DiscoveryCore
 
 /// The one wording of why an instance is not serving, for `why`, `fetch` and the dashboard.
 extension API.Presence {
-    /// The name of an `InstanceState`. A node before release 1.3 gives only the status.
-    package var stateName: String {
-        state ?? (isDrained ? InstanceState.drained : isListed ? .serving : .waiting).name
-    }
-
     package var isListed: Bool { status == InstanceStatus.up.rawValue }
 
     /// A clause for each cause, the most urgent first. Empty for a serving instance. `drain`: the
@@ -28,7 +23,7 @@ extension API.Presence {
     private static let notReady = "it is marked as not ready"
 
     private var failedReports: [API.Check] {
-        (checks ?? []).filter { $0.isReported && $0.state == Health.State.critical.name }
+        checks.filter { $0.isReported && $0.state == Health.State.critical.name }
     }
 
     /// An unreachable instance that stays listed has its cause as a warning.

@@ -50,8 +50,8 @@ extension API {
             member("protocol", &protocolName)
             member("principal", &principal)
             member("node", &node)
-            member("weights", &weights, .optional)
-            member("zone", &zone, .optional)
+            member("weights", &weights)
+            member("zone", &zone)
             member("last_read", &lastRead)
         }
     }

@@ -35,7 +35,7 @@ extension API {
             member("principal", &principal, .sparse)
             member("protocol", &protocolName, .sparse)
             member("rule", &rule, .sparse)
-            member("silent_milliseconds", &ageMilliseconds, .optional)
+            member("silent_milliseconds", &ageMilliseconds)
         }
 
         /// Nil for a kind of a later release.
@@ -62,8 +62,8 @@ extension API {
             member("gap", &hasGap)
             member("more", &hasMore)
             member("remembered_since", &rememberedSince)
-            member("complete_since", &completeSince, .optional)
-            member("unheard", &unheard, .optional)
+            member("complete_since", &completeSince)
+            member("unheard", &unheard)
         }
     }
 

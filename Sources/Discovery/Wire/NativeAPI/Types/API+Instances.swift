@@ -100,10 +100,10 @@ extension API {
         package var hostname = ""
         package var liveness = Liveness.healthy.name
         package var state = InstanceState.serving.name
-        /// All that keeps the instance out of traffic; nil if the node does not say.
-        package var causes: [String]?
+        /// All that keeps the instance out of traffic.
+        package var causes: [String] = []
         package var isFailingOpen = false
-        /// The causes in words. Nil before release 1.6.
+        /// The causes in words. Nil for a serving instance, and at a bilibili node.
         package var explanation: String?
 
         package init() {}
@@ -114,8 +114,8 @@ extension API {
             member("hostname", &hostname)
             member("liveness", &liveness)
             member("state", &state)
-            member("causes", &causes, .sparse)
-            member("failing_open", &isFailingOpen, .optional)
+            member("causes", &causes)
+            member("failing_open", &isFailingOpen)
             member("explanation", &explanation, .sparse)
         }
     }
@@ -123,7 +123,7 @@ extension API {
     /// The whole response to `search`, and to `fetchs` with `format=liveness`.
     package struct Listing: JSONRecord {
         package var apps = JSONMap<App>.blank
-        /// Nodes before release 1.3 ignore the format.
+        /// A bilibili node ignores the format.
         package var notServing: [NotServing] = []
 
         package init() {}
@@ -138,7 +138,7 @@ extension API {
             return apps.values.flatMap(\.instances).map { instance in
                 var usual = NotServing()
                 usual.state = (instance.isUp ? InstanceState.serving : .waiting).name
-                usual.causes = instance.isUp ? [] : nil
+                usual.causes = instance.isUp ? [] : [Cause.client.name]
                 return (instance, known[Array(instance.key.names.dropFirst())] ?? usual)
             }
         }
@@ -200,7 +200,7 @@ extension API {
         package var digest = ""
         package var instances: [ImportedInstance] = []
         /// Whether the source has instances in apps that the caller may not write. Nil with
-        /// `digest_only`, and before release 1.6.
+        /// `digest_only`.
         package var isTruncated: Bool?
 
         package init() {}

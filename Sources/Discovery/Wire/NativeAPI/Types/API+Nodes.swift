@@ -25,7 +25,7 @@ extension API {
     package struct Status: JSONRecord {
         /// Whether the node has started empty, and providers may still have to register again.
         package var isFilling = false
-        /// How many of `moreProblems` forbid a restart. Release 1.4 does not say.
+        /// How many of `moreProblems` forbid a restart. Nil if no problem is left out.
         package var moreBlocking: Int?
         /// How many problems are left out.
         package var moreProblems = 0
@@ -73,7 +73,7 @@ extension API {
     package struct Problem: JSONRecord {
         package var app: AppName?
         package var blocksRestart = false
-        /// The two parts of `text`, and when the problem ends. Empty before release 1.6.
+        /// The two parts of `text`, and when the problem ends.
         package var cause = ""
         package var remedy = ""
         package var ends = ""

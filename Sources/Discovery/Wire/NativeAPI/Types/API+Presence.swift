@@ -1,12 +1,12 @@
 package import DiscoveryCore
 
 extension API {
-    /// The present state of an instance. Releases before 1.3 have no liveness and no state.
+    /// The present state of an instance.
     package struct Presence: JSONRecord {
         package var zone = ""
         package var status = 0
-        package var liveness: String?
-        package var state: String?
+        package var liveness = ""
+        package var state = ""
         package var hasShare = true
         package var isDrained = false
         package var isOverdue = false
@@ -25,17 +25,16 @@ extension API {
         package var checker: String?
         /// The status by which the provider keeps itself out: `waiting`, or one of Eureka's.
         package var ownStatus: String?
-        /// Nil before release 1.6.
-        package var checks: [Check]?
+        package var checks: [Check] = []
 
         package init() {}
 
         package mutating func map(_ member: inout JSONMembers) {
             member("zone", &zone)
             member("status", &status)
-            member("liveness", &liveness, .sparse)
-            member("state", &state, .sparse)
-            member("has_share", &hasShare, .optional)
+            member("liveness", &liveness)
+            member("state", &state)
+            member("has_share", &hasShare)
             member("drained", &isDrained)
             member("overdue", &isOverdue)
             member("silent_milliseconds", &ageMilliseconds)
@@ -51,7 +50,7 @@ extension API {
             member("evacuation", &evacuation, .sparse)
             member("checked_by", &checker, .sparse)
             member("own_status", &ownStatus, .sparse)
-            member("checks", &checks, .sparse)
+            member("checks", &checks)
         }
     }
 

@@ -12,14 +12,13 @@ extension API {
         package var exempt: [Exemption] = []
         package var exemptApps = 0
         package var delivery = Delivery()
-        /// The nodes whose consumers do not follow, because they are of another release.
+        /// The nodes whose consumers do not follow, because they are bilibili nodes.
         package var unable: [String] = []
         /// Nil without a store.
         package var isStored: Bool?
         /// The name of a `SchedulerShape`, if the rule may give apps a schedule.
         package var shape: String?
         package var subsets: [Subset]?
-        /// Release 1.3 has only `subsets`.
         package var values: [Subset]?
         package var by: String?
         package var warnings: [String]?

@@ -10,7 +10,7 @@ extension API {
         package var spilling: [String] = []
         /// Each begins with the name of a rule.
         package var warnings: [String] = []
-        /// The app of each warning. Empty before release 1.6.
+        /// The app of each warning.
         package var warnedApps: [AppName] = []
 
         package init() {}

@@ -23,7 +23,7 @@ package protocol JSONRecord: JSONCodable {
 package struct JSONMembers {
     package enum Presence {
         case required
-        /// Always written, but earlier releases or bilibili nodes may lack the member.
+        /// Always written, but the previous release, a bilibili node or a file may lack the member.
         case optional
         /// Left out while the value is blank.
         case sparse
