@@ -39,6 +39,7 @@ let program: [Target] = [
         name: "CDiscoveryExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
     // The library's HTTP without its trait. `pkgConfig` would link it with the trait too.
     .systemLibrary(name: "CDiscoveryCurl"),
+    .systemLibrary(name: "CDiscoveryTime"),
     // TOML, with the headers of toml++ (libtomlplusplus-dev).
     .target(name: "CDiscoveryTOML"),
     // The pages of the dashboard and the OpenAPI file, as bytes of the program.
@@ -73,7 +74,7 @@ let program: [Target] = [
             "CDiscoveryZlib",
         ],
         exclude: ["README.md"]),
-    module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP"]),
+    module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "CDiscoveryTime"]),
     module(
         "ProtocolKit",
         uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryShared"]),

@@ -142,16 +142,8 @@ import Testing
                     nodes: ["n1", "n2"], loops: 3))
     }
 
-    @Test(arguments: [
-        ["set", "demo.hello", "--meta", "a=b"], ["set", "--appid", "demo.hello", "--meta", "a=b"],
-    ])
-    func `an app is an argument or an option`(_ words: [String]) throws {
-        let command = try #require(DiscoveryCommand.parseAsRoot(words) as? SetCommand)
-        #expect(command.instance.app.appID == "demo.hello")
-    }
-
     @Test func `several apps are separated by spaces or commas, and each counts once`() throws {
-        let words = ["fetch", "a,b", "c", "--appid", "a"]
+        let words = ["fetch", "a,b", "c", "a"]
         let command = try #require(DiscoveryCommand.parseAsRoot(words) as? FetchCommand)
         #expect(command.apps.appIDs == ["a", "b", "c"])
     }
@@ -195,7 +187,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ["serve", "--loops", "x"], ["fetch"], ["cancel", "a", "--appid", "b"],
+        ["serve", "--loops", "x"], ["fetch"], ["cancel"],
         ["run", "a", "--addr", "http://h:1", "--grace", "2", "--", "ls"],
         ["serve", "--frobnicate"], ["check-config"], ["x"],
     ])

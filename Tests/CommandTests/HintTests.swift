@@ -11,7 +11,7 @@ struct HintTests {
         ("wait a --version", "'--app-version'"), ("cancel a --version 2", "Unknown option"),
         ("drain a b --for 30 --reason x", "has a unit"), ("wait a --timeout 5", "has a unit"),
         ("wait a -help=3", "'-help"), ("wait a -healthy 3", "'--healthy'"),
-        ("cancel a -hostname h", "'--hostname'"),
+        ("cancel a -zone z", "'--zone'"), ("cancel --appid a", "Unknown option '--appid'"),
         ("serve -host a", "'--host'"), ("set a b -weight 5", "'--meta weight=N'"),
         ("fetch -xh", "Unknown option '-xh'"), ("help drian", "'drain'"),
         ("help deregister", "'cancel'"),

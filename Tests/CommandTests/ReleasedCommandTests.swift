@@ -19,17 +19,21 @@ import Testing
 
     @Test func `every released parameter keeps its form and its default`() throws {
         let json = Array(try #require(Parsed("--experimental-dump-help").ending?.output).utf8)
-        let present = parameters(of: try JSONTree.read(json.span, "the help")["command"])
+        let present = parameters(of: try JSONTree.read(json.span, "the help"))
         #expect(try Set(Released.lines("parameters.txt")).subtracting(present) == [])
     }
 
     private func parameters(of command: JSONTree) -> [String] {
-        let path = (command["superCommands"].items + [command["commandName"]]).map(\.text)
-        let own = command["arguments"].items.map { argument in
-            let name = argument["preferredName"]["name"].textIfAny ?? argument["valueName"].text
-            let count = argument["isRepeating"] == .boolean(true) ? "many" : "one"
-            let fallback = argument["defaultValue"].textIfAny.map { [$0] } ?? []
-            return (path + [argument["kind"].text, name, count] + fallback).joined(separator: " ")
+        let path = command["path"].items.map(\.text)
+        let own = command["parameters"].items.flatMap { parameter in
+            let names = parameter["names"].items.map(\.text)
+            let count = parameter["repeating"] == .boolean(true) ? "many" : "one"
+            // Only the first name has the default, because a second name is the flag's inverse.
+            return (names.isEmpty ? [parameter["value"].text] : names).enumerated().map {
+                let fallback = $0.offset == 0 ? parameter["default"].text : ""
+                return (path + [parameter["kind"].text, $0.element, count, fallback])
+                    .filter { !$0.isEmpty }.joined(separator: " ")
+            }
         }
         return own + command["subcommands"].items.flatMap(parameters)
     }

@@ -18,16 +18,14 @@ def output(*words):
 
 
 def commands(command):
-    """The words and the shown options of a command, and of all commands below it."""
-    options = ["--" + argument["preferredName"]["name"] for argument in command["arguments"]
-               if argument["shouldDisplay"] and "names" in argument]
-    yield " ".join(command.get("superCommands", []) + [command["commandName"]]), options
-    for child in command.get("subcommands", []):
+    """The words and the options of a command, and of all commands below it."""
+    options = ["--" + name for each in command["parameters"] for name in each["names"]]
+    yield " ".join(command["path"]), options + ["--version", "--help"]
+    for child in command["subcommands"]:
         yield from commands(child)
 
 
-COMMANDS = dict(commands(
-    json.loads(output(PREFIX / "bin/discovery", "--experimental-dump-help"))["command"]))
+COMMANDS = dict(commands(json.loads(output(PREFIX / "bin/discovery", "--experimental-dump-help"))))
 
 
 class ManPage(unittest.TestCase):
@@ -98,7 +96,7 @@ class Completions:
         ]:
             self.assertEqual(self.type(f"discovery {typed}"), f"discovery {completed}")
 
-    def test_hidden_and_foreign_options_are_not_offered(self):
+    def test_foreign_options_are_not_offered(self):
         for typed in ["why --hostn", "serve --jso", "run app -- ls --shared"]:
             self.assertEqual(self.type(f"discovery {typed}\t"), f"discovery {typed}")
 

@@ -9,7 +9,6 @@ from common import Mistake, Program, bullets, described, paragraph, spans, table
 
 # An option that this many commands have with the same text is described only once.
 SHARED_MIN = 4
-BUILT_IN = ("help", "version")
 
 
 @dataclass(frozen=True)
@@ -36,45 +35,34 @@ class Command:
         return [each.flag for each in self.options]
 
 
-def option(command: str, argument: dict[str, Any]) -> Option:
-    flag = "--" + argument["preferredName"]["name"]
-    text = described(f"{flag} of {command}", argument.get("abstract"))
+def option(command: str, parameter: dict[str, Any]) -> Option:
+    """A flag with a second name has an inverse, and is listed as `--[no-]watch`."""
+    names = parameter["names"]
+    flag = ("--[no-]" if len(names) > 1 else "--") + names[0]
+    text = described(f"{flag} of {command}", parameter["abstract"])
     text = text.removesuffix(" Default: none.")
-    if "defaultValue" in argument:
-        text += f" Default: `{argument['defaultValue']}`."
-    elif not argument["isOptional"]:
+    if parameter["default"]:
+        text += f" Default: `{parameter['default']}`."
+    elif parameter["required"]:
         text += " Required."
-    return Option(flag, f"=<{argument['valueName']}>" if argument["kind"] == "option" else "", text)
+    return Option(flag, f"=<{parameter['value']}>" if parameter["kind"] == "option" else "", text)
 
 
 def leaves(declared: dict[str, Any]) -> Iterator[Command]:
     """A command that has subcommands does nothing by itself."""
-    if "subcommands" in declared:
+    if declared["subcommands"]:
         for subcommand in declared["subcommands"]:
             yield from leaves(subcommand)
         return
-    name = " ".join([*declared["superCommands"][1:], declared["commandName"]])
-    shown = [
-        each for each in declared["arguments"]
-        if each["shouldDisplay"] and each.get("preferredName", {}).get("name") not in BUILT_IN]
+    name = " ".join(declared["path"][1:])
+    parameters = declared["parameters"]
     arguments = [
-        f"<{each['valueName']}>" + "…" * each["isRepeating"]
-        for each in shown if each["kind"] == "positional"]
-    options = [option(name, each) for each in shown if each["kind"] != "positional"]
-    codes = declared.get("discussion", "").partition("EXIT CODES\n")[2].partition("\n\n")[0]
+        f"<{each['value']}>" + "…" * each["repeating"] for each in parameters if not each["names"]]
+    options = [option(name, each) for each in parameters if each["names"]]
+    codes = declared["discussion"].partition("EXIT CODES\n")[2].partition("\n\n")[0]
     yield Command(
-        name, described(name, declared.get("abstract")), arguments, without_inverses(options),
+        name, described(name, declared["abstract"]), arguments, options,
         tuple(re.split(r"\s{2,}", codes.strip())) if codes else ())
-
-
-def without_inverses(options: list[Option]) -> list[Option]:
-    """`--no-watch` has the text of `--watch`, so the two are listed as `--[no-]watch`."""
-    inverted = {each.flag.replace("--no-", "--") for each in options if "--no-" in each.flag}
-    flags = {each.flag for each in options}
-    return [
-        Option(f"--[no-]{each.flag[2:]}", "", each.text) if each.flag in inverted else each
-        for each in options
-        if not (each.flag.startswith("--no-") and each.flag.replace("--no-", "--") in flags)]
 
 
 def groups(help_text: str) -> dict[str, list[str]]:
@@ -125,8 +113,8 @@ def section(
 
 
 def blocks(program: Program) -> list[str]:
-    root = json.loads(program.output("--experimental-dump-help"))["command"]
-    families = {each["commandName"]: each for each in root["subcommands"]}
+    root = json.loads(program.output("--experimental-dump-help"))
+    families = {each["path"][-1]: each for each in root["subcommands"]}
     chapters = {
         heading: [command for name in names for command in leaves(families[name])]
         for heading, names in groups(program.output("--help")).items()}

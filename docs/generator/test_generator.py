@@ -49,7 +49,7 @@ class ReferenceTests(unittest.TestCase):
 
     def test_an_option_needs_a_help_text(self) -> None:
         with self.assertRaisesRegex(Mistake, "--a of b has no description"):
-            commands.option("b", {"preferredName": {"name": "a"}})
+            commands.option("b", {"names": ["a"], "abstract": ""})
 
     def test_a_problem_has_its_comment_and_its_ending(self) -> None:
         self.assertEqual(list(problems.rows(PROBLEMS, has_severity=True)), [[

@@ -10,7 +10,7 @@ package struct Ending {
 
 extension ParsableCommand {
     /// A command that only has subcommands shows its help.
-    package func run() throws { throw TextRequest.help(showsHidden: false) }
+    package func run() throws { throw TextRequest.help }
 
     /// Runs the command that the program's arguments name.
     package static func main() {

@@ -9,7 +9,7 @@ import Testing
 
             .so it's a-b \\ …
 
-            USAGE: tool send <target> [<files> ...] [--tag <a-very-long-name> ...] \
+            USAGE: tool send <target> [<files> ...] [--as <as>] [--tag <a-very-long-name> ...] \
             [--speed <speed>] [--retries <retries>] [--dry-run] [--verify/--no-verify]
 
             ARGUMENTS:
@@ -17,6 +17,7 @@ import Testing
               <files>
 
             OPTIONS:
+              --as <as>
               --tag <a-very-long-name>
                                       A label.
               --speed <speed>         Pace. (values: slow, fast; default: slow)
@@ -29,11 +30,6 @@ import Testing
 
             """
         #expect(Tool.ending(words)?.output == expected)
-    }
-
-    @Test func `hidden options are shown on request`() {
-        #expect(
-            Tool.ending(["send", "--help-hidden"])?.output?.contains("\n  --as <as>\n") == true)
     }
 
     @Test(arguments: [1, 26, 27, 50, Int.max])

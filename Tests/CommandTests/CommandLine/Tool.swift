@@ -31,7 +31,7 @@ struct Send: ParsableCommand {
 
     @Argument(help: "Receiver.") var target: String
     @Argument var files: [String] = []
-    @Option(name: .customLong("as"), help: .hidden) var user: String?
+    @Option(name: .customLong("as")) var user: String?
     @Option(help: ArgumentHelp("A label.", valueName: "a-very-long-name")) var tag: [String] = []
     @Option(help: "Pace.") var speed = Speed.slow
     @OptionGroup var limits: Limits

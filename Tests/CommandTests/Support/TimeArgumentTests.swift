@@ -18,7 +18,8 @@ import Testing
             ("2027-01-31T14:30:05Z", 0), ("2027-01-31 14:30:05.25z", 0), ("2027-01-31T14:30Z", -5),
             ("2027-01-31T20:00:05+05:30", 0), ("2027-01-31T14:00:05-0030", 0),
             ("2027-02-30T14:30Z", nil), ("2027-01-31T24:30Z", nil), ("2027-01-31T14:60Z", nil),
-            ("31.1.2027", nil), ("Z", nil), ("", nil),
+            ("31.1.2027", nil), ("31-01-2027", nil), ("27-01-31", nil), ("2027-01-31 14", nil),
+            ("14:30 x", nil), ("Z", nil), ("", nil),
         ] as [(String, Int?)])
     func `a date may have an offset`(text: String, difference: Int?) {
         #expect(LocalTime.seconds(text, now: 0).map { $0 - 1_801_405_805 } == difference)

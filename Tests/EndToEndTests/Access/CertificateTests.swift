@@ -140,7 +140,7 @@ extension SideBySideTests {
             let cancel = try ChildProcess(
                 try ChildProcess.discovery(),
                 [
-                    "cancel", "--appid", "demo.app", "--hostname", "b", "--env", "dev", "--zone",
+                    "cancel", "demo.app", "b", "--env", "dev", "--zone",
                     "sh001", "--server", "https://127.0.0.2:\(port.number)",
                 ],
                 environment: [

@@ -21,7 +21,7 @@ extension SideBySideTests {
             env: String = NodeProcess.env
         ) throws {
             let ended = try Command.run(
-                ["register", "--appid", "demo.app", "--hostname", host, "--addr", "http://h:80"]
+                ["register", "demo.app", host, "--addr", "http://h:80"]
                     + ["--env", env, "--zone", NodeProcess.zone] + more, node)
             #expect(ended.code == 0 && ended.output.isEmpty)
             #expect(ended.errors == "registered \(host) of \(env)/demo.app in sh001\n")
@@ -29,7 +29,7 @@ extension SideBySideTests {
 
         @Test func `an instance is registered, shown, changed and taken out`() throws {
             let node = try NodeProcess()
-            let key = ["--appid", "demo.app", "--hostname", "h1"] + Command.place
+            let key = ["demo.app", "h1"] + Command.place
             try register(node, "h1", ["--meta", "weight=20", "--app-version", "v1"])
             let fetched = try Command.run(["fetch", "demo.app", "--env", "dev"], node)
             #expect(
@@ -71,14 +71,14 @@ extension SideBySideTests {
 
         @Test func `exit codes tell scripts what happened, and the sentence tells people`() throws {
             let node = try NodeProcess()
-            let key = ["--appid", "demo.app", "--hostname", "h1"] + Command.place
+            let key = ["demo.app", "h1"] + Command.place
             let none = try Command.run(["fetch", "nope", "--env", "dev"], node)
             #expect((none.code, none.errors) == (1, "no instances of nope in env dev\n"))
             #expect(try Command.run(["cancel"] + key, node).code == 1)
             // Defect: a missing instance ended `set` with the code for a refusal.
             #expect(try Command.run(["set", "--meta", "a=b"] + key, node).code == 1)
             let refused = try Command.run(
-                ["cancel", "--appid", "a\u{1}", "--hostname", "h"]
+                ["cancel", "a\u{1}", "h"]
                     + Command.place, node)
             #expect(refused.code == 2)
             #expect(
@@ -294,7 +294,7 @@ extension SideBySideTests {
         @Test func `programs read JSON`() throws {
             let node = try NodeProcess()
             try register(node, "h1")
-            let key = ["--appid", "demo.app", "--hostname", "h1"] + Command.place
+            let key = ["demo.app", "h1"] + Command.place
             func json(_ words: [String]) throws -> JSON {
                 try JSON(Array(try Command.run(words + ["--json"], node).output.utf8))
             }

@@ -151,8 +151,7 @@ import Testing
         Case(
             "a = = 1",
             "sample.toml: line 1, column 5: not TOML: Error while parsing value: "
-                + "could not determine value type; a value is a string in plain \"double quotes\", "
-                + "a whole number, true, false or a [list]"),
+                + "could not determine value type"),
         Case(
             "detect_crashes = true",
             "sample.toml: detect_crashes: no such key; did you mean checks.detect_crashes?"),

@@ -32,7 +32,7 @@ struct CommandNode {
     }
 
     /// The options and flags that are offered to a user.
-    var offered: [Parameter] { declared.filter { $0.isNamed && !$0.help.isHidden } + builtIn }
+    var offered: [Parameter] { declared.filter(\.isNamed) + builtIn }
 
     /// Follows the leading words that name subcommands, and returns the other words too.
     func descend(_ words: ArraySlice<String>) -> (node: CommandNode, rest: ArraySlice<String>) {

@@ -2,15 +2,10 @@
 package struct ArgumentHelp: ExpressibleByStringInterpolation, Sendable {
     let abstract: String
     let valueName: String?
-    let isHidden: Bool
 
-    /// The parameter works, but only `--help-hidden` shows it.
-    package static let hidden = ArgumentHelp("", isHidden: true)
-
-    package init(_ abstract: String, valueName: String? = nil, isHidden: Bool = false) {
+    package init(_ abstract: String, valueName: String? = nil) {
         self.abstract = abstract
         self.valueName = valueName
-        self.isHidden = isHidden
     }
 
     package init(stringLiteral abstract: String) { self.init(abstract) }

@@ -1,65 +1,27 @@
 internal import DiscoveryWire
 
-/// The JSON of `--experimental-dump-help`, in the format that the tools of Swift Argument Parser
-/// read.
+/// The JSON of `--experimental-dump-help`, from which the manual's generator writes the reference.
 enum CommandDescription {
-    static func json(of node: CommandNode) -> String {
-        JSONTree.record(["serializationVersion": .integer(0), "command": tree(of: node)]).json
-    }
-
-    private static func tree(of node: CommandNode) -> JSONTree {
-        record([
-            "commandName": .text(node.name),
+    static func tree(of node: CommandNode) -> JSONTree {
+        .record([
+            "path": .texts(node.path),
             "abstract": .text(node.configuration.abstract),
             "discussion": .text(node.configuration.discussion),
-            "shouldDisplay": .boolean(true),
-            "superCommands": .texts(node.path.dropLast()),
-            "arguments": .list((node.declared + node.builtIn).flatMap(entries)),
+            "parameters": .list(node.declared.map { tree(of: $0) }),
             "subcommands": .list(node.children.map { tree(of: $0) }),
         ])
     }
 
-    /// The inverse of a flag is an entry of its own.
-    private static func entries(of parameter: Parameter) -> [JSONTree] {
-        let inverse = parameter.inverseName.map {
-            Parameter(kind: .flag, name: $0, help: parameter.help)
-        }
-        return [parameter, inverse].compactMap(\.self).map(entry)
-    }
-
-    private static func entry(of parameter: Parameter) -> JSONTree {
-        let kind =
-            switch parameter.kind {
-            case .flag: "flag"
-            case .option: "option"
-            case .positional, .trailing: "positional"
-            }
-        let choices = JSONTree.texts(parameter.choices)
-        var members: [String: JSONTree] = [
+    private static func tree(of parameter: Parameter) -> JSONTree {
+        let kind = parameter.kind == .flag ? "flag" : parameter.isNamed ? "option" : "positional"
+        return .record([
             "kind": .text(kind),
+            "names": .texts(parameter.longNames),
+            "value": .text(parameter.valueName),
             "abstract": .text(parameter.help.abstract),
-            "valueName": .text(parameter.valueName),
-            "defaultValue": .text(parameter.defaultValue),
-            "shouldDisplay": .boolean(!parameter.help.isHidden),
-            "isOptional": .boolean(!parameter.isRequired),
-            "isRepeating": .boolean(parameter.isRepeating),
-            "parsingStrategy": .text(parameter.kind == .trailing ? "postTerminator" : "default"),
-            "allValues": choices,
-            "completionKind": record(["list": record(["values": choices])]),
-        ]
-        if parameter.isNamed {
-            let long = record(["kind": .text("long"), "name": .text(parameter.name)])
-            let short = parameter.shortName.map {
-                record(["kind": .text("short"), "name": .text($0)])
-            }
-            members["names"] = .list([short, long].compactMap(\.self))
-            members["preferredName"] = long
-        }
-        return record(members)
-    }
-
-    /// The format leaves empty members out.
-    private static func record(_ members: [String: JSONTree]) -> JSONTree {
-        .record(members.filter { ![.text(""), .list([]), .object([])].contains($0.value) })
+            "default": .text(parameter.defaultValue),
+            "required": .boolean(parameter.isRequired),
+            "repeating": .boolean(parameter.isRepeating),
+        ])
     }
 }

@@ -2,7 +2,6 @@
 struct HelpPage {
     let node: CommandNode
     var columns = 80
-    var showsHidden = false
 
     /// The column where explanations begin.
     private static let indent = 26
@@ -11,10 +10,8 @@ struct HelpPage {
     /// A synopsis with more parameters leaves the optional options out.
     private static let synopsisMax = 12
 
-    var parameters: [Parameter] { node.declared.filter { showsHidden || !$0.help.isHidden } }
-
     var synopsis: String {
-        let all = parameters
+        let all = node.declared
         var parts = all.map(\.synopsis)
         if all.count > Self.synopsisMax {
             let needed = all.filter { $0.isRequired || !$0.isNamed }
@@ -26,8 +23,8 @@ struct HelpPage {
 
     var text: String {
         let configuration = node.configuration
-        let arguments = parameters.filter { !$0.isNamed }
-        let options = parameters.filter(\.isNamed) + node.builtIn
+        let arguments = node.declared.filter { !$0.isNamed }
+        let options = node.declared.filter(\.isNamed) + node.builtIn
         var sections = [
             Self.wrap("OVERVIEW: \(configuration.abstract)", to: columns),
             Self.wrap(configuration.discussion, to: columns),
@@ -35,7 +32,7 @@ struct HelpPage {
             table("ARGUMENTS", arguments.map { ($0.label, $0.explanation) }),
             table("OPTIONS", options.map { ($0.label, $0.explanation) }),
         ]
-        for group in configuration.groups where group.isListed || showsHidden {
+        for group in configuration.groups where group.isListed {
             let heading = group.name?.uppercased() ?? "SUBCOMMANDS"
             let commands = group.subcommands.map { $0.configuration }
             sections.append(table(heading, commands.map { ($0.commandName, $0.abstract) }))

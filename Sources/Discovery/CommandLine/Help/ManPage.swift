@@ -12,13 +12,13 @@ enum ManPage {
             ".SH DESCRIPTION",
         ]
         lines += paragraphs(configuration.discussion).dropFirst()
-        lines += [".SH OPTIONS"] + list(HelpPage(node: root).parameters + root.builtIn)
+        lines += [".SH OPTIONS"] + list(root.declared + root.builtIn)
         lines.append(".SH COMMANDS")
         for node in root.subtree.dropFirst() {
             let page = HelpPage(node: node)
             lines += [".SS \(escaped(node.fullName))", escaped(node.configuration.abstract)]
             lines += [".PP", bold(page.synopsis)]
-            lines += paragraphs(node.configuration.discussion) + list(page.parameters)
+            lines += paragraphs(node.configuration.discussion) + list(node.declared)
         }
         return lines.joined(separator: "\n")
     }

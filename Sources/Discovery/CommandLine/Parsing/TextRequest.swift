@@ -1,6 +1,8 @@
+internal import DiscoveryWire
+
 /// A command line that asks for a text about the program, and runs no command.
 enum TextRequest: Error {
-    case help(showsHidden: Bool)
+    case help
     case helpAbout([String])
     case version(String)
     case description
@@ -11,9 +13,7 @@ enum TextRequest: Error {
     init?(_ options: [OptionWord], at node: CommandNode) {
         let names = Set(options.map(\.name))
         if options.contains(where: \.asksForHelp) {
-            self = .help(showsHidden: false)
-        } else if names.contains("--help-hidden") {
-            self = .help(showsHidden: true)
+            self = .help
         } else if names.contains("--experimental-dump-help") {
             self = .description
         } else if names.contains("--version"), let version = node.root.configuration.version {
@@ -27,12 +27,11 @@ enum TextRequest: Error {
 
     func text(about node: CommandNode, columns: Int) -> String {
         switch self {
-        case .help(let showsHidden):
-            HelpPage(node: node, columns: columns, showsHidden: showsHidden).text
+        case .help: HelpPage(node: node, columns: columns).text
         case .helpAbout(let words):
             HelpPage(node: node.root.descend(words[...]).node, columns: columns).text
         case .version(let version): version
-        case .description: CommandDescription.json(of: node)
+        case .description: CommandDescription.tree(of: node).json
         case .manual: ManPage.text(of: node)
         case .completions(let shell): shell.script(for: node.root)
         }

@@ -13,7 +13,8 @@ package enum FileEdit {
         // A node runs as another user, so a new file must be readable by all.
         umask(0o022)
         let file = try OutputFile(path)
-        let name = file.path.lastIndex(of: "/").map { String(file.path[...$0]) } ?? "."
+        let target = file.target
+        let name = target.lastIndex(of: "/").map { String(target[...$0]) } ?? "."
         let folder = unsafe open(name, O_RDONLY | O_CLOEXEC)
         defer { if folder >= 0 { close(folder) } }
         if folder >= 0 { _ = flock(folder, LOCK_EX) }

@@ -91,19 +91,7 @@ struct OutputOptions: ParsableArguments {
 /// The app that a command is about.
 struct AppOptions: ParsableArguments {
     @Argument(help: ArgumentHelp("Name of the app.", valueName: "appid"))
-    var argument: String?
-
-    /// The parameter of the API has this name, so people try it.
-    @Option(name: .customLong("appid"), help: .hidden)
-    var option: String?
-
-    func validate() throws {
-        if (argument == nil) == (option == nil) {
-            throw ValidationError("Give the name of one app.")
-        }
-    }
-
-    var appID: String { argument ?? option ?? "" }
+    var appID: String
 }
 
 /// The instance that a command is about, behind its app: `discovery why demo.hello host-3`.
@@ -115,16 +103,7 @@ struct HostOptions: ParsableArguments {
             take the ID of a Consul service.
             """, valueName: "hostname"
         ))
-    var argument: String?
-
-    @Option(name: .customLong("hostname"), help: .hidden)
-    var option: String?
-
-    func validate() throws {
-        if argument != nil, option != nil { throw ValidationError("Give one hostname.") }
-    }
-
-    var hostname: String? { argument ?? option }
+    var hostname: String?
 }
 
 /// The apps that a command is about: at least one.
@@ -142,13 +121,10 @@ struct AppNames: ParsableArguments {
     @Argument(help: ArgumentHelp("Names of the apps.", valueName: "appid"))
     var arguments: [String] = []
 
-    @Option(name: .customLong("appid"), help: .hidden)
-    var options: [String] = []
-
     /// Each name once. No name has a comma, so commas separate names too.
     var appIDs: [String] {
         var apps: [String] = []
-        for app in (arguments + options).flatMap({ $0.split(separator: ",").map(String.init) })
+        for app in arguments.flatMap({ $0.split(separator: ",").map(String.init) })
         where !apps.contains(app) {
             apps.append(app)
         }

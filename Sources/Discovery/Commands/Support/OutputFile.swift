@@ -5,7 +5,23 @@ import Glibc
 struct OutputFile {
     let path: String
 
-    init(_ output: String) throws(CommandFailure) { path = try Self.target(output) }
+    /// Throws if there is something other than a regular file. The file may not exist yet.
+    init(_ path: String) throws(CommandFailure) {
+        var found = stat()
+        let exists = unsafe stat(path, &found) == 0
+        if !exists, errno == ELOOP { throw .broken("\(path): \(TextFileError.lastOfSystem)") }
+        if exists, found.st_mode & S_IFMT != S_IFREG {
+            throw .broken("\(path): not a regular file; choose another file")
+        }
+        self.path = path
+    }
+
+    /// Where `path` leads, so that links stay links. `path` itself while there is no file.
+    var target: String {
+        guard let resolved = unsafe realpath(path, nil) else { return path }
+        defer { unsafe free(resolved) }
+        return unsafe String(cString: resolved)
+    }
 
     var exists: Bool { unsafe access(path, F_OK) == 0 }
 
@@ -28,7 +44,14 @@ struct OutputFile {
     /// and mode stay. A mount of its own, a file in a read-only folder, and a file whose owner a
     /// new file cannot get are overwritten instead: then this returns false.
     func write(_ text: String) -> Result<Bool, TextFileError> {
-        let code = Self.replace(path, text)
+        // Renaming would replace a link to a missing file, so that file is created first.
+        var found = stat()
+        if !exists, unsafe lstat(path, &found) == 0 {
+            let created = unsafe open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
+            guard created >= 0 else { return .failure(.lastOfSystem) }
+            close(created)
+        }
+        let code = Self.replace(target, text)
         if code == 0 { return .success(true) }
         errno = code
         guard [EBUSY, EROFS, EACCES, EPERM].contains(code) else { return .failure(.lastOfSystem) }
@@ -42,38 +65,6 @@ struct OutputFile {
             return .failure(.lastOfSystem)
         }
         return .success(false)
-    }
-
-    /// How many links in a row are followed: as many as a system does, or fewer.
-    private static let linksMax = 8
-
-    /// The path that `output` leads to, so that links stay links. The file may not exist yet.
-    /// Throws if there is something other than a regular file.
-    private static func target(_ output: String) throws(CommandFailure) -> String {
-        var path = output
-        for _ in 0..<linksMax {
-            var found = stat()
-            guard unsafe lstat(path, &found) == 0 else { return path }
-            switch found.st_mode & S_IFMT {
-            case S_IFREG: return path
-            case S_IFLNK:
-                let next = try link(path)
-                let folder = path.utf8.lastIndex(of: UInt8(ascii: "/")).map { path[...$0] } ?? ""
-                path = next.hasPrefix("/") ? next : folder + next
-            default: throw .broken("\(output): not a regular file; choose another file")
-            }
-        }
-        throw .broken("\(output): too many symbolic links in a row; choose another file")
-    }
-
-    /// The target of a link.
-    private static func link(_ path: String) throws(CommandFailure) -> String {
-        var bytes = [CChar](repeating: 0, count: Int(PATH_MAX))
-        let count = unsafe readlink(path, &bytes, bytes.count)
-        guard count > 0 else {
-            throw .broken("\(path): cannot be read: \(TextFileError.lastOfSystem)")
-        }
-        return String(decoding: bytes[..<count].map(UInt8.init(bitPattern:)), as: UTF8.self)
     }
 
     /// Returns 0, or the number of the error.

@@ -23,7 +23,6 @@ enum ConfigurationError: Error, Equatable, CustomStringConvertible {
             return "\(path): cannot be read: \(reason)"
         case .notTOML(let path, let line, let column, let reason):
             return "\(path): line \(line), column \(column): not TOML: \(reason)"
-                + (Self.advice(on: reason).map { "; \($0)" } ?? "")
         case .unknownKey(let origin, let key, let nearest):
             let suggestion = nearest.map { "; did you mean \($0)?" } ?? ""
             return "\(origin): \(key): no such key\(suggestion)"
@@ -37,19 +36,6 @@ enum ConfigurationError: Error, Equatable, CustomStringConvertible {
                 "\(key) is required; set it with \(elsewhere), or in the configuration file"
             return origin == SettingReader.builtIn ? sentence : "\(origin): \(sentence)"
         }
-    }
-
-    /// toml++ says what it was parsing, which for a string without quotes is something else.
-    private static func advice(on reason: String) -> String? {
-        if reason.contains("parsing string") {
-            if reason.contains("escape sequence") { return "write a backslash twice" }
-            return reason.contains("control characters") ? "is the closing \" missing?" : nil
-        }
-        let values = ["value:", "boolean", "floating-point", "integer", "date", "time"]
-        guard values.contains(where: reason.contains) else { return nil }
-        return
-            "a value is a string in plain \"double quotes\", a whole number, true, false "
-            + "or a [list]"
     }
 }
 

@@ -1,3 +1,5 @@
+internal import FoundationEssentials
+
 /// A value from a file, a flag or the environment, before it is checked.
 enum SettingValue: Sendable, Equatable, CustomStringConvertible {
     case string(String)
@@ -29,21 +31,15 @@ enum SettingValue: Sendable, Equatable, CustomStringConvertible {
         return text.prefix(Self.descriptionCharactersMax) + "..."
     }
 
-    /// The string in quotes, control characters and quotes escaped.
+    /// The text as a string of TOML, which has the escapes of JSON and also forbids a raw DEL.
     static func quoted(_ text: String) -> String {
-        var quoted = "\""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"", "\\": quoted += "\\\(scalar)"
-            case "\n": quoted += "\\n"
-            case "\t": quoted += "\\t"
-            case "\r": quoted += "\\r"
-            case _ where scalar.value < 0x20 || scalar.value == 0x7f:
-                let digits = String(scalar.value, radix: 16)
-                quoted += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-            default: quoted.unicodeScalars.append(scalar)
-            }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .withoutEscapingSlashes
+        do {
+            return String(decoding: try encoder.encode(text), as: UTF8.self)
+                .replacing("\u{7F}", with: "\\u007f")
+        } catch {
+            preconditionFailure("every string has a form in JSON")
         }
-        return quoted + "\""
     }
 }

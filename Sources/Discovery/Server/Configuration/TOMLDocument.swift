@@ -53,8 +53,7 @@ extension SettingValue {
         case .integer: self = unsafe .integer(Int(parsed.integer))
         case .boolean: self = unsafe .boolean(parsed.integer != 0)
         case .date:
-            let day = unsafe CalendarDay(
-                year: Int(parsed.year), month: Int(parsed.month), day: Int(parsed.day))
+            let day = unsafe CalendarDay("\(parsed.year)-\(parsed.month)-\(parsed.day)")
             self = day.map { .day($0) } ?? .other("date")
         case .float: self = .other("floating-point number")
         case .time: self = .other("time")

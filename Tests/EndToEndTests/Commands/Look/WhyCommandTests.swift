@@ -24,7 +24,7 @@ extension SideBySideTests {
                 try NodeProcess(flags: ["--store", folder.path(of: "store")])
             }
             var node = try start()
-            let instance = ["demo.app", "--hostname", "h1"]
+            let instance = ["demo.app", "h1"]
             try run(["register"] + instance + ["--addr", "http://h:80"], node)
             #expect(
                 try why(["demo.app", "h1"], node).output.contains("h1 is serving."))
@@ -81,7 +81,7 @@ extension SideBySideTests {
             let told = try why(["demo.app", "h9"], node)
             #expect(told.code == 1)
             #expect(told.errors.hasPrefix("no node remembers h9 of demo.app in env dev"))
-            let same = try why(["demo.app", "--hostname", "h9"], node)
+            let same = try why(["demo.app", "h9"], node)
             #expect(same.errors == told.errors)
         }
     }

@@ -126,7 +126,7 @@ extension SideBySideTests {
                 Self.words + ["--template", folder.path(of: "in"), "--output", loop], node)
             #expect(
                 ended.errors
-                    == "\(loop): too many symbolic links in a row; choose another file\n")
+                    == "\(loop): Too many levels of symbolic links\n")
         }
 
         @Test func `a burst of changes is one replacement`() throws {

@@ -19,7 +19,7 @@ extension SideBySideTests {
 
             static func words(_ port: ReservedPort, _ grace: Int) throws -> [String] {
                 [
-                    "run", "--appid", "demo.app", "--hostname", "me", "--addr",
+                    "run", "demo.app", "me", "--addr",
                     "http://\(port.address)", "--meta", "a=b", "--grace", "\(grace)ms",
                 ] + Command.place + [
                     // It is not to join the registry.
@@ -118,7 +118,7 @@ extension SideBySideTests {
         /// A program that is never registered, for its port is closed.
         /// The program goes on for $n times 50 ms.
         private static func trapping(_ signal: Int32, _ action: String) -> [String] {
-            ["run", "--appid", "demo.app", "--addr", "http://127.0.0.1:1"]
+            ["run", "demo.app", "--addr", "http://127.0.0.1:1"]
                 + Command.place + [
                     "--", "/bin/bash", "-c",
                     "trap '\(action)' \(signal); n=1000; echo up; "
@@ -139,7 +139,7 @@ extension SideBySideTests {
             }
             let child = try Command.start(
                 [
-                    "run", "--appid", "demo.app", "--hostname", "me", "--addr",
+                    "run", "demo.app", "me", "--addr",
                     "http://\(node.address)", "--grace", "50ms", "--server", node.address,
                     "--shared-port",
                 ] + Command.place + [
@@ -213,7 +213,7 @@ extension SideBySideTests {
             let node = try NodeProcess()
             let port = try ReservedPort()
             let ended = try Command.run(
-                ["run", "--appid", "demo.app", "--addr", "http://\(port.address)"]
+                ["run", "demo.app", "--addr", "http://\(port.address)"]
                     + Command.place + ["--", "/bin/sh", "-c", "sleep 0.5; exit 7"],
                 node)
             #expect(ended.code == 7)
@@ -221,7 +221,7 @@ extension SideBySideTests {
         }
 
         @Test func `what cannot be started, or reached, is said`() throws {
-            let words = ["run", "--appid", "a", "--addr", "http://127.0.0.1:1"]
+            let words = ["run", "a", "--addr", "http://127.0.0.1:1"]
             let none = try Command.run(
                 words + Command.place + ["--", "/no/such/program"])
             #expect(none.code == 4)
@@ -231,7 +231,7 @@ extension SideBySideTests {
             #expect(
                 try Command.run(words + Command.place).code == 64)
             let odd = try Command.run(
-                ["run", "--appid", "a", "--addr", "h"] + Command.place
+                ["run", "a", "--addr", "h"] + Command.place
                     + ["--", "true"])
             #expect(
                 odd.errors

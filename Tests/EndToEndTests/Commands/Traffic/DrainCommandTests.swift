@@ -21,7 +21,7 @@ extension SideBySideTests {
 
         private func register(_ node: NodeProcess, _ host: String) throws {
             let ended = try run(
-                ["register", "demo.app", "--hostname", host, "--addr", "http://h:80"]
+                ["register", "demo.app", host, "--addr", "http://h:80"]
                     + Command.place, node)
             #expect(ended.code == 0, "\(ended.errors)")
         }
