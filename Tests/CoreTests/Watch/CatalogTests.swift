@@ -106,14 +106,11 @@ import Testing
         #expect(names(view(wait, of: other)) == ["b/h1"])
     }
 
-    @Test func `waits count against the limit, and a view is dropped after a minute`() throws {
-        let limited = TestNode { $0.waitersMax = 1 }
-        _ = limited.register("h1")
-        let first = try #require(view(ask(of: limited), of: limited))
-        let waits = (0..<2).map { _ in ask(since: first.latest, of: limited) }
-        #expect(waits.map { limited.take($0)?.code } == [nil, -503])
-        limited.wait(61 * TimeSpan.second)
-        let second = try #require(view(ask(of: limited), of: limited))
+    @Test func `a view is dropped after a minute`() throws {
+        _ = test.register("h1")
+        let first = try #require(view(ask()))
+        test.wait(61 * TimeSpan.second)
+        let second = try #require(view(ask()))
         #expect(second !== first && second.latest == first.latest)
     }
 

@@ -25,8 +25,6 @@ package struct NodeStatistics: Equatable, Sendable {
     package var answeredAtOnce = 0
     /// Writes refused because the instances take all the memory that they may.
     package var refusedForMemory = 0
-    /// Writes and polls refused because of `instancesMax`, `appsMax` or `waitersMax`.
-    package var refusedForCount = 0
     /// Versions of other nodes refused for being too far ahead of this node's clock.
     package var refusedVersions = 0
     /// Writes that got their response before every reachable node of the zone had acknowledged

@@ -27,11 +27,3 @@ extension Outcome {
         .refused(.invalid, "\(name) is more than a day ahead of this node's clock")
     }
 }
-
-extension Step {
-    /// Rejects for a limit on instances, apps or held polls. Only deprecated keys set those.
-    mutating func reject(forLimit key: String, _ limit: Int) -> Outcome {
-        journal.statistics.refusedForCount += 1
-        return .refused(.overloaded, "this node has reached \(key), which is \(limit)")
-    }
-}

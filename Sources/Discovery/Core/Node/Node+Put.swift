@@ -32,7 +32,7 @@ extension Node {
         let zone = packed.extracting(key.zone.range)
         let known = registry.findApp(appKey)
         if let rejection = rejectForMemory(in: &step) { return rejection }
-        if let rejection = rejectForCount(in: known, zone: zone, &step) { return rejection }
+        if let rejection = rejectForZones(in: known, zone: zone) { return rejection }
         let app = known ?? registry.ensureApp(appKey)
         let slot = insert(record, state, spec, into: app, in: &step)
         let instance = registry[slot]
@@ -131,17 +131,7 @@ extension Node {
     }
 
     /// `app`: that of a new instance, if the registry knows it.
-    private mutating func rejectForCount(in app: AppIndex?, zone: Span<UInt8>, _ step: inout Step)
-        -> Outcome?
-    {
-        if registry.instanceCount >= settings.instancesMax {
-            return step.reject(forLimit: "registry.instances_max", settings.instancesMax)
-        }
-        if registry.populatedCount >= settings.appsMax,
-            app.map({ registry.apps[Int($0)].instanceCount }) ?? 0 == 0
-        {
-            return step.reject(forLimit: "registry.apps_max", settings.appsMax)
-        }
+    private mutating func rejectForZones(in app: AppIndex?, zone: Span<UInt8>) -> Outcome? {
         guard let app, registry.apps[Int(app)].zones.count >= NodeSettings.zonesPerAppMax,
             registry.apps[Int(app)].zoneIndex(zone) == nil
         else { return nil }

@@ -11,7 +11,7 @@ package struct CheckHeader: Equatable, Sendable {
     /// These would change how the request is framed.
     package static let reserved = ["connection", "content-length", "transfer-encoding", "upgrade"]
     /// A body may be a secret too. For a check with `hasBody`, it travels percent-encoded as the
-    /// last header of this name, which nodes of release 1.1 pass on like any other.
+    /// last header of this name.
     package static let bodyName = "Discovery-Body"
 
     package static func value(ofBody body: String) -> String {

@@ -35,10 +35,6 @@ package struct NodeSettings: Sendable, Equatable {
     package var tombstonesMax = 100_000
     /// Roughly the memory that all instances and their apps may take.
     package var instanceBytesMax = Int.max
-    /// How many instances, applications and held polls there may be.
-    package var instancesMax = Int.max
-    package var appsMax = Int.max
-    package var waitersMax = Int.max
     /// Zones that one application may be in. Each write and read looks through them.
     static let zonesPerAppMax = 100
     /// How many bytes of keys and values an update may leave in the metadata of one instance. For a

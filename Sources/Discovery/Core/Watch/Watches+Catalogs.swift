@@ -30,7 +30,6 @@ extension Watches {
             return catalog(index, registry, at: now)
         }
         if isStopping { return .stopping }
-        if let rejection = rejectWait(newApps: 0, registry, in: &step) { return rejection }
         let deadline = now.addingSaturated(max(.zero, min(wait.hold, settings.pollHold)))
         let subscription = CatalogWait(
             topic: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),

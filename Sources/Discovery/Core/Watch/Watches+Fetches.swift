@@ -79,18 +79,6 @@ extension Watches {
         }
         return .apps(list.views, missing: missing)
     }
-
-    /// A rejection if there is no room to hold a wait. Apps that are only waited for are counted
-    /// apart from those with instances, so that polls cannot keep providers out.
-    @inline(__always)
-    func rejectWait(newApps: Int, _ registry: borrowing Registry, in step: inout Step) -> Outcome? {
-        if waiterCount >= settings.waitersMax {
-            return step.reject(forLimit: "polls.waiters_max", settings.waitersMax)
-        }
-        let waitedFor = registry.appCount - registry.populatedCount
-        if newApps == 0 || waitedFor + newApps <= settings.appsMax { return nil }
-        return step.reject(forLimit: "registry.apps_max", settings.appsMax)
-    }
 }
 
 extension Batch {

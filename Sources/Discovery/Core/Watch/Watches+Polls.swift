@@ -63,8 +63,6 @@ extension Watches {
             return outcome
         }
         if isStopping { return .stopping }
-        let newApps = polledApps.count { $0.app == nil && !$0.isDenied }
-        if let rejection = rejectWait(newApps: newApps, registry, in: &step) { return rejection }
         park(waiter, polledApps, batch, &registry, at: now)
         return nil
     }

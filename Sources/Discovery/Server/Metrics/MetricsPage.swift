@@ -170,7 +170,7 @@ struct MetricsPage: Sendable {
         text.counter(
             "discovery_limit_refusals_total",
             help: "Requests refused because of the memory limit, or of a limit on a count.",
-            UInt64(statistics.refusedForMemory + statistics.refusedForCount))
+            UInt64(statistics.refusedForMemory))
     }
 
     private func writeLoops(_ loops: [LoopStatistics], _ text: inout PrometheusText) {
