@@ -163,9 +163,9 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         try expect(group) { try count(at: $0) == 0 }
         // Alone, each release has only the store that the other one has written.
         #expect(try group[0].stop() == .exited(0) && group[1].stop() == .exited(0))
-        for (index, program) in [(0, released), (1, nil)] {
+        for program in [released, nil] {
             let asked = service.requests.count
-            let node = try group.start(index, program: program)
+            let node = try group.start(0, program: program)
             #expect(eventually(within: 30) { service.requests.count > asked })
             #expect(try node.metric("discovery_checks") == 3 && count(at: node) == 0)
             #expect(node.stop() == .exited(0))
