@@ -17,7 +17,7 @@ internal import Glibc
         var read = unsafe tm()
         let isWhole = unsafe text.withCString { unsafe strptime($0, format, &read)?.pointee == 0 }
         unsafe fields = read
-        // timegm takes 31 June for 1 July, and changes the fields to say so. A leap second is valid.
+        // timegm changes 31 June to 1 July, and would also move a leap second to the next day.
         unsafe read.tm_sec = 0
         unsafe timegm(&read)
         guard isWhole, unsafe read.tm_mday == fields.tm_mday, unsafe read.tm_year >= 70 else {
