@@ -30,7 +30,7 @@ struct ReportFilter: ResponseEncoder {
             page.events = page.events.compactMap { redact($0) }
             outcome = .feed(page)
         case .events(var report):
-            // `why` has shown the address to every reader of the app since release 1.0.
+            // `why` shows the address to every reader of the app.
             report.events = report.events.compactMap { redact($0, keepsAddress: true) }
             outcome = .events(report)
         case .consumers(let report, let view): outcome = .consumers(limited(report), view)

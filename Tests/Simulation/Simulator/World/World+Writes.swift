@@ -41,10 +41,15 @@ extension World {
         add(writing, version: version, signature: signature)
     }
 
-    /// The instance has a new version, as if its client had registered a second time.
+    /// The instance has a new version, as if its client had registered a second time. An update
+    /// that returns in its own version is still an update, which a deregistration may end.
     func renumbered(_ instance: Instance, _ host: Host) {
+        let isUpdate = oracle.writes(of: instance.key).contains {
+            $0.kind == .set && $0.version == instance.version
+        }
+        let kind: SourceWrite.Kind = isUpdate ? .set : .register
         let writing = Writing(
-            number: oracle.nextNumber, kind: .register, key: instance.key, before: instance,
+            number: oracle.nextNumber, kind: kind, key: instance.key, before: instance,
             wall: instance.version.time, host: host, peers: [], holders: [])
         add(
             writing, version: instance.version,
