@@ -19,8 +19,9 @@ internal import DiscoveryWire
     private var open = [Element(name: "", members: [])]
     private var problem: String?
 
-    /// A document type is refused, so there are no entities to expand or to fetch. expat reads UTF-8
-    /// and UTF-16. It is told to ignore the declared encoding, which .NET often gives wrongly.
+    /// A document type is refused, so there are no entities to expand or to fetch. expat reads
+    /// UTF-8 and UTF-16. It is told to ignore the declared encoding, which .NET often gives
+    /// wrongly.
     static func read(_ text: Span<UInt8>, valuesMax: Int) throws(Rejection) -> JSONTree {
         guard let parser = unsafe XML_ParserCreate("UTF-8") else {
             throw Rejection("no memory is left for reading XML", refusal: .overloaded)

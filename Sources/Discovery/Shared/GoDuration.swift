@@ -1,3 +1,5 @@
+internal import DiscoveryCore
+
 /// Durations as Go's `time.ParseDuration` reads them, unless they are negative.
 package enum GoDuration {
     private static let units: [Substring: Double] = [
@@ -13,15 +15,11 @@ package enum GoDuration {
     /// Adds up a text like `1h1.5m`, with the given value of each unit. Only `0` needs no unit.
     package static func sum(of text: Substring, units: [Substring: Double]) -> Double? {
         if text == "0" { return 0 }
-        func isOfNumber(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) || byte == 0x2E }
-        var (rest, sum) = (text.utf8, 0.0)
-        repeat {
-            let number = rest.prefix(while: isOfNumber)
-            let unit = rest[number.endIndex...].prefix { !isOfNumber($0) }
-            guard let count = Double(Substring(number)), let scale = units[Substring(unit)]
-            else { return nil }
-            (sum, rest) = (sum + count * scale, rest[unit.endIndex...])
-        } while !rest.isEmpty
+        var sum = 0.0
+        for (number, unit) in DurationText.terms(of: text) {
+            guard let count = Double(number), let scale = units[unit] else { return nil }
+            sum += count * scale
+        }
         return sum
     }
 }
