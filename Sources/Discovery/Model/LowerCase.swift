@@ -5,5 +5,5 @@ extension UInt8 {
 
 extension Sequence<UInt8> {
     /// With ASCII letters in lower case.
-    @inlinable package var lowercased: [UInt8] { map(\.lowercased) }
+    @inlinable package var lowercased: [UInt8] { map { $0.lowercased } }
 }

@@ -48,7 +48,7 @@ package struct InstanceSearch: Hashable, Sendable {
         return instance.content.unpacked.addrs.contains { url in
             let own = url[URLParts.Layout(url.span).host]
             return own.count == host.count
-                && own.lazy.map(\.lowercased).elementsEqual(host)
+                && own.lazy.map { $0.lowercased }.elementsEqual(host)
                 && (port == nil || URLParts(url)?.port == port)
         }
     }
