@@ -386,9 +386,9 @@ struct ReplicationTests {
         let node = cluster.start("d1", seeds: ["d2"]) { $0.cluster.batchCountMax = 32 }
         let peer = cluster.record("d2")
         peer.answer = { [unowned peer] exchange in
-            guard case .changes(let changes) = exchange, !changes.renewals.isEmpty else {
-                return Recorder.refuseRecords(exchange)
-            }
+            guard case .changes(let changes) = exchange, !changes.renewals.isEmpty,
+                changes.records.isEmpty
+            else { return Recorder.refuseRecords(exchange) }
             var reply = ChangesReply()
             reply.wanted = peer.exchanges.count < 500 ? [0] : []
             return .answered(.changes(reply))
