@@ -140,6 +140,10 @@ import Testing
             "registry.lease_secnds = 90",
             "sample.toml: registry.lease_secnds: no such key; "
                 + "did you mean registry.lease_seconds?"),
+        Case(
+            "cluster.comparison_seconds = 300",
+            "sample.toml: cluster.comparison_seconds: no such key"),
+        Case("registry.apps_max = 9", "sample.toml: registry.apps_max: no such key"),
         Case("xyzzy = 1", "sample.toml: xyzzy: no such key"),
         Case(
             "[regstry]\nlease_seconds = 90",

@@ -212,8 +212,11 @@ extension SettingReader {
             } else if entry.table.isEmpty || tableNames.contains(entry.table.lowercased()) {
                 // A right key may be in the wrong table.
                 let last = path.split(separator: ".").last
+                // Keys of different meaning share their table and their unit, so only a near
+                // miss gets a hint.
+                let distanceMax = min(3, (last?.count ?? 0) / 3)
                 let nearest =
-                    Spelling.nearest(to: entry.spelling, among: knownKeys)
+                    Spelling.nearest(to: entry.spelling, among: knownKeys, distanceMax: distanceMax)
                     ?? knownKeys.first { $0.lowercased().split(separator: ".").last == last }
                 problems.append(
                     .unknownKey(origin: entry.origin, key: entry.spelling, nearest: nearest))

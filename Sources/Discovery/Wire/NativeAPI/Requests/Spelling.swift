@@ -3,8 +3,11 @@ package enum Spelling {
     /// Keys longer than this are not compared: the work grows with the square.
     package static let bytesMax = 64
 
-    /// The candidate with the fewest differing letters, unless it differs in more than a third.
-    package static func nearest(to word: String, among candidates: [String]) -> String? {
+    /// The candidate with the fewest differing letters, unless it differs in more than a third,
+    /// or in more than `distanceMax`.
+    package static func nearest(
+        to word: String, among candidates: [String], distanceMax: Int = .max
+    ) -> String? {
         guard word.utf8.count <= bytesMax else { return nil }
         let word = word.lowercased()
         var best: (candidate: String, distance: Int)?
@@ -12,7 +15,7 @@ package enum Spelling {
             let distance = distance(Array(word.utf8), Array(candidate.lowercased().utf8))
             if distance < best?.distance ?? Int.max { best = (candidate, distance) }
         }
-        guard let best, best.distance * 3 <= word.utf8.count else { return nil }
+        guard let best, best.distance <= min(word.utf8.count / 3, distanceMax) else { return nil }
         return best.candidate
     }
 
