@@ -37,8 +37,9 @@ internal import DiscoveryWire
                 1)
         }
         guard status == XML_STATUS_OK else {
-            // expat has no error of its own for bytes of another charset.
-            if unsafe XML_GetErrorCode(parser) == XML_ERROR_INVALID_TOKEN {
+            // expat has no error of its own for bytes of another charset. UTF-16 has zero bytes.
+            if unsafe XML_GetErrorCode(parser) == XML_ERROR_INVALID_TOKEN, !text.copied.contains(0)
+            {
                 try TextPlace.requireUTF8(text, "the body")
             }
             let skipped = (0..<start).count { text[$0] == 0x0A }

@@ -38,6 +38,12 @@ import Testing
         #expect(try id(in: utf16(text, isBigEndian: isBigEndian)) == "é中")
     }
 
+    @Test func `a mistake in UTF-16 is not blamed on the charset`() {
+        let body = utf16("\u{FEFF}" + Self.xml.replacing("ID", with: "a & b"), isBigEndian: false)
+        let message = #expect(throws: Rejection.self) { try id(in: body) }?.message
+        #expect(message?.contains("not well-formed") == true)
+    }
+
     @Test func `the false declaration of .NET is ignored`() throws {
         let text = #"<?xml version="1.0" encoding="utf-16"?>"# + Self.xml.replacing("ID", with: "é")
         #expect(try id(in: Array(text.utf8)) == "é")

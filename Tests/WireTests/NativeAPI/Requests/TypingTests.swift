@@ -40,6 +40,7 @@ import Testing
         (.register, key + "&addrs=x&status=UP", "status must be 1 (up) or 2 (waiting), got UP"),
         (.register, key + "&addrs=x&status=1\n", "status must be 1 (up) or 2 (waiting), got 1?"),
         (.register, #"{"zone":"z"}"#, "JSON needs Content-Type: application/json"),
+        (.register, #" {"zone":"z"}"#, "JSON needs Content-Type: application/json"),
         (.set, key + "&stauts=2", "there is no parameter stauts"),
         (.set, key + "&the_status_of_this_host=2", "no parameter ...tus_of_this_host"),
         (.drain, key + "&Seconds=5&reason=x", "no parameter Seconds"),

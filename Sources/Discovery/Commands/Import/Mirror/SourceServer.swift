@@ -86,6 +86,10 @@ struct SourceServer: Sendable {
         guard response.status == 200 else { throw failure(of: response) }
         do throws(Rejection) {
             try TextPlace.requireUTF8(response.body.span, "the response")
+        } catch {
+            throw failure("\(error.message); let the server send UTF-8")
+        }
+        do throws(Rejection) {
             return try JSONTree.read(response.body.span, "the response", valuesMax: Self.bytesMax)
         } catch {
             throw failure("\(error.message); check the URL")

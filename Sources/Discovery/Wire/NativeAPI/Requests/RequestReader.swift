@@ -44,8 +44,9 @@ package struct RequestReader: ~Copyable {
             // Unknown parameters are skipped, so the error itself names only the consequence.
             guard route.isPost, let name = fields.unknownName else { throw error }
             let type = if let contentType { BodyType.of(contentType) } else { BodyType.form }
+            let first = body.indices.first { body[$0] > 0x20 }.map { body[$0] }
             let cause =
-                type == .form && body.extracting(first: 1).holds("{")
+                type == .form && first == UInt8(ascii: "{")
                 ? "a body in JSON needs Content-Type: application/json"
                 : "there is no parameter \(name.quoted)"
             throw Rejection("\(error.message); \(cause)", refusal: error.refusal)
