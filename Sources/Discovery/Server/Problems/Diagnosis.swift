@@ -97,11 +97,11 @@ struct Diagnosis {
                 group == .acls ? .critical : .warning, "\(pair) \(group.difference)",
                 remedy: group.remedy)
         }
-        // The remedy is a restart of the peer, so this problem forbids none.
         if peer.link?.kind == .own, Version.isTooOld(peer.version) {
             let cause = "\(name) runs release \(peer.version), which is too old for \(own)"
             let remedy = "upgrade it to \(Version.oldestPeer) or later"
-            found.append(Problem(.peerTooOld, name, .critical, cause, remedy: remedy))
+            found.append(
+                Problem(.peerTooOld, name, .critical, blocksRestart: true, cause, remedy: remedy))
         }
         if peer.entry.isRefusing {
             let refusing = Problem(

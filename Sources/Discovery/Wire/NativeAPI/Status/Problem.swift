@@ -26,7 +26,8 @@ package struct Problem: Equatable, Sendable {
         case peerRefusing = "peer_refusing"
         /// A peer runs a release before 1.6, which may lose records or miss heartbeats.
         /// - Severity: critical
-        /// - Remedy: Upgrade the peer.
+        /// - Forbids a restart: yes
+        /// - Remedy: Upgrade the peer to 1.6 or later.
         case peerTooOld = "peer_too_old"
         /// The node refuses the writes of a bilibili node.
         /// - Severity: critical, or warning if the peer has a host name
