@@ -1,8 +1,8 @@
 package import DiscoveryCore
 
 /// Carries out the calls that Core makes to other nodes. A node of this project is sent the message
-/// as it is. A bilibili node is sent requests with the same
-/// meaning, and its answers are translated back. So Core sends only one kind of message.
+/// as it is. A bilibili node is sent requests with the same meaning, and its answers are translated
+/// back. So Core sends only one kind of message.
 ///
 /// A pure state machine, like Core: calls and answers go in, requests and replies come out.
 package struct Translator {

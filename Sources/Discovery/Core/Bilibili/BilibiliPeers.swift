@@ -19,8 +19,8 @@ struct BilibiliPeers {
     }
 
     /// Whether a peer was a bilibili node at the last review.
-    private var areKnown = false
-    private var haveComeOrGone = false
+    private var hadPeer = false
+    private var needsReview = false
     /// When the permanent instances are next renewed at bilibili nodes, which would evict them.
     private var nextRenewals = Instant.min
     /// Apps with critical instances and none that is up, while there are bilibili nodes.
@@ -163,20 +163,20 @@ struct BilibiliPeers {
     mutating func beginMarkingDrains() -> Bool { !exchange(&marksDrains, with: true) }
 
     /// Called whenever a peer may have turned out to be of another kind.
-    mutating func note(areKnown new: Bool) {
-        if exchange(&areKnown, with: new) != new { haveComeOrGone = true }
+    mutating func note(hasPeer new: Bool) {
+        if exchange(&hadPeer, with: new) != new { needsReview = true }
     }
 
     /// Whether bilibili nodes have come or gone, so that any projection of health may be outdated.
-    mutating func takeComingOrGoing() -> Bool {
-        guard exchange(&haveComeOrGone, with: false) else { return false }
+    mutating func takeNeedOfReview() -> Bool {
+        guard exchange(&needsReview, with: false) else { return false }
         emptyApps = []
         return true
     }
 
     /// Whether it is time to renew the permanent instances at bilibili nodes.
     mutating func takeRenewalsDue(lease: TimeSpan, at now: Instant) -> Bool {
-        guard areKnown, now >= nextRenewals else { return false }
+        guard hadPeer, now >= nextRenewals else { return false }
         nextRenewals = now + min(lease / 3, 30 * TimeSpan.second)
         return true
     }

@@ -12,7 +12,7 @@ package struct UnconfirmedStore: Equatable, Sendable {
 
 /// What a node tells its peers of where its records come from.
 package struct Lineage: Equatable, Sendable {
-    /// See `Removals.forgottenUntil`.
+    /// See `Removals.forgottenUntil`. Nil if the message lacks the field.
     package var forgottenUntil: RecordVersion?
     /// The cluster's name in the store that the records come from, if the node has another name.
     /// Peers whose stores have that name are being renamed too.

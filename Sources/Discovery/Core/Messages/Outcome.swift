@@ -27,7 +27,7 @@ package enum Outcome: Sendable {
     indirect case status(NodeFacts)
     indirect case examined(Examination.Result)
     indirect case inspection(Inspection, EnvView?)
-    /// The response to another node, in the version of its request.
+    /// The response to another node.
     indirect case exchanged(ExchangeReply)
     /// With an error message for the caller.
     case refused(Refusal, String)

@@ -71,8 +71,8 @@ extension Node {
 
     /// Called once a second while there is health work.
     mutating func reviewBilibiliPeers(in step: inout Step) {
-        bilibili.note(areKnown: cluster.hasBilibiliPeer)
-        for slot in bilibili.takeComingOrGoing() ? crashes.reports.slots + checks.slots : [] {
+        bilibili.note(hasPeer: cluster.hasBilibiliPeer)
+        for slot in bilibili.takeNeedOfReview() ? crashes.reports.slots + checks.slots : [] {
             if BilibiliPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer) {
                 commit(.reissue(for: .health), to: slot, in: &step)
             }

@@ -116,7 +116,7 @@ extension Node {
         }
         guard contact.hasResponded else { return }
         beginHistoryIfFirst(at: step.wall)
-        if hasHealthWork { bilibili.note(areKnown: cluster.hasBilibiliPeer) }
+        if hasHealthWork { bilibili.note(hasPeer: cluster.hasBilibiliPeer) }
         if cluster.isBilibili(peer) { beginMarkingDrains(in: &step) }
         if case .answered(.changes(let response)) = reply.outcome, response.lacksRemovals {
             cluster.sendTombstones(to: peer, removals)

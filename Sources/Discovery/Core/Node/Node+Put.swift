@@ -131,7 +131,7 @@ extension Node {
     }
 
     /// `app`: that of a new instance, if the registry knows it.
-    private mutating func rejectForZones(in app: AppIndex?, zone: Span<UInt8>) -> Outcome? {
+    private func rejectForZones(in app: AppIndex?, zone: Span<UInt8>) -> Outcome? {
         guard let app, registry.apps[Int(app)].zones.count >= NodeSettings.zonesPerAppMax,
             registry.apps[Int(app)].zoneIndex(zone) == nil
         else { return nil }

@@ -169,7 +169,7 @@ struct MetricsPage: Sendable {
             UInt64(statistics.evictions))
         text.counter(
             "discovery_limit_refusals_total",
-            help: "Requests refused because of the memory limit, or of a limit on a count.",
+            help: "Requests refused because of the memory limit.",
             UInt64(statistics.refusedForMemory))
     }
 

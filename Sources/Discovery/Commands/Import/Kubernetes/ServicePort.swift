@@ -29,6 +29,7 @@ struct ServicePort: Comparable {
         // As in `kubernetes.io/h2c`.
         let declared = String(port["appProtocol"].text.split(separator: "/").last ?? "")
         let candidates = [declared.lowercased(), name.lowercased(), client]
+        let hasAppProtocol = Self.isScheme(declared.lowercased())
         isWeb = candidates.contains(where: Self.webSchemes.contains)
         // Without an `appProtocol`, a port named `web` gets `web://`.
         let plain = candidates.first(where: Self.isScheme) ?? "tcp"
@@ -41,10 +42,10 @@ struct ServicePort: Comparable {
             (scheme, alias) = (PortRole.metricsPrefix + plain, nil)
         } else if isOrdinary, let named = Self.webScheme(in: name.lowercased()), named != plain,
             // gRPC runs over HTTP/2, so charts declare it as HTTP too.
-            !Self.isScheme(candidates[0])
+            !hasAppProtocol
                 || named == "grpc" && ["http", "http2", "h2c"].contains(plain)
         {
-            (scheme, alias) = (named, Self.isScheme(candidates[0]) ? plain : nil)
+            (scheme, alias) = (named, hasAppProtocol ? plain : nil)
         } else {
             (scheme, alias) = (plain, nil)
         }
