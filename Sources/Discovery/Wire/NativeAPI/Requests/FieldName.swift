@@ -1,3 +1,5 @@
+import DiscoveryCore
+
 /// The parameters that a request may have, with their names in requests. Others are skipped.
 enum FieldName: UInt8, CaseIterable {
     case region, zone, env, appid, hostname, addrs, version, metadata, status, color
@@ -69,8 +71,12 @@ struct ShortName: Equatable {
 
     init() {}
 
-    init(_ bytes: some Sequence<UInt8>) {
-        for byte in bytes { append(byte) }
+    init(_ text: String) {
+        for byte in text.utf8 { append(byte) }
+    }
+
+    init(lowercasing bytes: [UInt8]) {
+        for byte in bytes { append(byte.lowercased) }
     }
 
     /// `bytes`: 16 of them, as they lie in memory.
@@ -114,7 +120,7 @@ struct FieldTable {
 
     init() {
         for field in FieldName.allCases {
-            let name = ShortName(field.text.utf8)
+            let name = ShortName(field.text)
             var index = name.hash
             while places[index].field != nil { index = (index + 1) & 63 }
             places[index] = Place(name: name, field: field)

@@ -28,7 +28,7 @@ enum JSONReader {
         let start = fields.pairs.count
         try parser.object(body) { parser, name throws(Rejection) in
             // bilibili nodes ignore upper and lower case in the names of members.
-            let name = ShortName(name.lazy.map { $0.lowercased })
+            let name = ShortName(lowercasing: name)
             let field = table.find(name)
             if field == nil, fields.unknownName == nil { fields.unknownName = name }
             guard try parser.kind(body) == .list else {
