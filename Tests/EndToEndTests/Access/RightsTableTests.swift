@@ -54,7 +54,7 @@ extension SideBySideTests {
             let body =
                 switch route {
                 // A comparison: version, kind and sum.
-                case .exchange: "\u{1}\u{2}12345678"
+                case .exchange: "\u{2}\u{12}\u{9}\u{9}12345678"
                 case .cancel: Form.key("token")
                 case .schedule: "env=dev&appid=demo.app&spill_over=0"
                 case .split, .splitUpdate: "env=dev&appid=demo.app&shares=2=0&force=true"

@@ -132,10 +132,9 @@ extension SideBySideTests {
             #expect(try eventually { try node.peerMetric("up", seats[1]) == 1 })
             let problem = "peer_too_old node2 (\(peer.address))"
             #expect(try node.problems().contains(problem) == isTooOld)
-            let listed = try node.get("/discovery/status").json["data"]["problems"].list
-            for found in try listed.filter({ try $0["kind"].string == "peer_too_old" }) {
-                #expect(try found["blocks_restart"].bool)
-            }
+            let check = try Command.run(["upgrade-check"], node)
+            let text = check.output + check.errors
+            #expect(text.contains("runs release \(version), which") == isTooOld, "\(text)")
         }
 
         @Test(arguments: ["auth.file", "its configuration file"])

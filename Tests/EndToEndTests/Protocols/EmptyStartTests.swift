@@ -51,11 +51,13 @@ extension SideBySideTests {
             let before = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try before.register("h1").code == 0)
             let latest = try before.get(Self.nativeReads[0]).json["data"]["latest_timestamp"].int
+            let list = try before.get("/v1/health/service/demo.app")
+            let index = try #require(list.header("X-Consul-Index"))
             #expect(before.stop(SIGKILL) != .none)
 
             let node = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try refused(by: node) == [])
-            try give(sign, to: node, latest: latest)
+            try give(sign, to: node, latest: latest, index: index)
             #expect(try refused(by: node) == Self.allReads)
             #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)
             #expect(try node.adminPage("/readyz").status == 200)
@@ -66,7 +68,7 @@ extension SideBySideTests {
         }
 
         /// Heartbeats get the response on which their clients register again.
-        private func give(_ sign: Sign, to node: NodeProcess, latest: Int) throws {
+        private func give(_ sign: Sign, to node: NodeProcess, latest: Int, index: String) throws {
             switch sign {
             case .renewal: #expect(try node.renew("h1").code == -404)
             case .poll:
@@ -81,7 +83,7 @@ extension SideBySideTests {
                 // Micronaut reads the catalog before it registers again.
                 #expect(try node.get("/v1/catalog/services").status == 200)
             case .consulIndex:
-                let target = "/v1/health/service/demo.app?index=\(latest)&wait=10ms"
+                let target = "/v1/health/service/demo.app?index=\(index)&wait=10ms"
                 #expect(try node.get(target).status == 503)
             case .envoy:
                 let body = #"{"resource_names":["demo.app"],"version_info":"\#(latest)"}"#

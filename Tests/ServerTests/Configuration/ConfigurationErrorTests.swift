@@ -143,7 +143,7 @@ import Testing
         Case(
             "cluster.comparison_seconds = 300",
             "sample.toml: cluster.comparison_seconds: no such key"),
-        Case("registry.apps_max = 9", "sample.toml: registry.apps_max: no such key"),
+        Case("registry.instances_max = 9", "sample.toml: registry.instances_max: no such key"),
         Case("xyzzy = 1", "sample.toml: xyzzy: no such key"),
         Case(
             "[regstry]\nlease_seconds = 90",
