@@ -6,10 +6,10 @@ struct Bench {
 
     var options: Options { launcher.options }
 
-    /// Starts the program of `--other`, with its default engine: a release may have only one.
+    /// Starts the program of `--other`, with the same engine.
     var otherLauncher: Launcher {
         var other = launcher
-        (other.options.server, other.options.engine) = (options.other, nil)
+        other.options.server = options.other
         return other
     }
 
