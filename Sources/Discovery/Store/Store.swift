@@ -24,8 +24,6 @@ package final class Store {
     /// Whether the file was missing or had no byte at the start, although a node has used the
     /// folder. SQLite would take either for a new store.
     private var hasVanished: Bool
-    /// A failed transaction comes again, and must not set the new file aside too.
-    private var hasSetAside = false
 
     private enum Remedy {
         /// The node holds all that the file had, and writes it again.
@@ -69,30 +67,51 @@ package final class Store {
         }
     }
 
-    /// Everything that was written last; nil if that is nothing. Must succeed before the first
-    /// `write`, which would replace records that the node has never seen.
+    /// The last transaction without its rows and events, by which the node judges the store. Nil if
+    /// there is nothing to judge.
+    package func head() throws(StoreError) -> Transaction? {
+        var head = try read { tables throws(StoreError) in try tables.head() }?.stored
+        (head?.rows, head?.events) = ([], [])
+        return head
+    }
+
+    /// Everything that was written last; nil if that is nothing. This or `refuse` must succeed
+    /// before the first `write`, which would replace records that the node has never seen.
     ///
     /// With `takePart`, most rows go there as they are read, and only the last part is returned.
     package func load(takePart: ((Transaction) -> Void)? = nil) throws(StoreError) -> Transaction? {
-        let contents: Contents
-        do throws(StoreError) {
-            if hasVanished { throw StoreError("the file is empty or missing", isCorruption: true) }
-            contents = try open().read(takePart: takePart)
+        let contents = try read { tables throws(StoreError) in
+            let contents = try tables.read(takePart: takePart)
             unreadable = contents.unreadable
             identity = FileIdentity(ofOpen: StoreFolder.file(in: path))
-        } catch {
-            tables = nil
-            if error.isCorruption {
-                try lose(as: "broken", because: "\(error)")
-                return nil
-            }
-            contents = try readWithoutWriting(after: error)
+            return contents
         }
+        guard let contents else { return nil }
         reportUnreadable(of: contents)
         if lacksLastWrites(contents.stored) {
             noteIncomplete("registry.db-wal is spoilt or gone, or registry.db is an earlier copy")
         }
         return contents.stored
+    }
+
+    /// Keeps the file whole under another name, and begins a new one.
+    package func refuse(because cause: String) throws(StoreError) {
+        try lose(as: RefusedFiles.label, because: cause)
+    }
+
+    /// Nil if the file is corrupt, and has been set aside.
+    private func read(
+        _ take: (Tables) throws(StoreError) -> Contents
+    ) throws(StoreError) -> Contents? {
+        do throws(StoreError) {
+            if hasVanished { throw StoreError("the file is empty or missing", isCorruption: true) }
+            return try take(open())
+        } catch {
+            tables = nil
+            guard error.isCorruption else { return try readWithoutWriting(after: error) }
+            try lose(as: "broken", because: "\(error)")
+            return nil
+        }
     }
 
     package enum Written {
@@ -102,10 +121,6 @@ package final class Store {
     }
 
     package func write(_ transaction: Transaction) throws(StoreError) -> Written {
-        if let refusal = transaction.refusal, !hasSetAside {
-            try lose(as: refusal.rawValue, because: refusal.cause)
-            hasSetAside = true
-        }
         // Read first: a folder that is deleted in between must not pass for a lost lock.
         let isUnlocked = folder?.isLocked == false
         if let identity, !identity.isIntact {
@@ -141,7 +156,6 @@ package final class Store {
             marker.remove()
             remedy = nil
         }
-        hasSetAside = false
         return .synced
     }
 
@@ -269,14 +283,5 @@ package final class Store {
         }
         try tables.complete()
         return tables
-    }
-}
-
-extension Transaction.Refusal {
-    fileprivate var cause: String {
-        switch self {
-        case .outdated: "it is older than a removal that the other nodes have forgotten"
-        case .foreign: "it belongs to a cluster with another cluster.name"
-        }
     }
 }

@@ -90,30 +90,35 @@ struct Tables {
 
     // MARK: Reading
 
-    /// `forCopy`: the file is to be replaced, so rows of unknown kinds count as unreadable.
-    /// `takePart` gets the rules and then the instances, so that they are never all in memory.
-    func read(
-        forCopy: Bool = false, takePart: ((Transaction) -> Void)? = nil
-    ) throws(StoreError) -> Contents {
-        var contents = Contents()
+    /// The last transaction without its rows and events.
+    func head() throws(StoreError) -> Contents {
         // Without a time the instances count as old, but drains and tombstones are not lost.
         var stored = Transaction(time: .epoch)
         let last =
             try database.hasTable("last_write")
             ? database.prepare("SELECT time, missing FROM last_write") : nil
-        let isWritten = try last?.step() == true
-        if isWritten, let last {
-            (stored.time, stored.missing) = (
-                WallTime(last.integer(at: 0) ?? 0), Int(last.integer(at: 1) ?? 0)
-            )
+        if let last, try last.step() {
+            stored.time = WallTime(last.integer(at: 0) ?? 0)
+            stored.missing = Int(last.integer(at: 1) ?? 0)
+        } else if try database.integer("SELECT EXISTS (SELECT 1 FROM records)") == 0 {
+            return Contents()
         }
         try readLabel(into: &stored)
-        var (part, rowCount) = (stored, 0)
+        return Contents(stored: stored)
+    }
+
+    /// `forCopy`: the file is to be replaced, so rows of unknown kinds count as unreadable.
+    /// `takePart` gets the rules and then the instances, so that they are never all in memory.
+    func read(
+        forCopy: Bool = false, takePart: ((Transaction) -> Void)? = nil
+    ) throws(StoreError) -> Contents {
+        var contents = try head()
+        guard var stored = contents.stored else { return contents }
+        var part = stored
         part.isContinued = true
         let sources = takePart == nil ? [forCopy ? "records" : knownRecords] : rulesAndInstances
         for source in sources {
             try forEachRow(in: source, unreadable: &contents.unreadable) { row in
-                rowCount += 1
                 guard let takePart, row.key.isRule || row.record?.state != nil else {
                     return stored.rows.append(row)
                 }
@@ -125,7 +130,7 @@ struct Tables {
         }
         stored.rows += part.rows
         stored.events = try events(unreadable: &contents.unreadable)
-        if isWritten || rowCount > 0 { contents.stored = stored }
+        contents.stored = stored
         return contents
     }
 
