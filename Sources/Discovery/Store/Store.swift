@@ -71,7 +71,8 @@ package final class Store {
     /// there is nothing to judge.
     package func head() throws(StoreError) -> Transaction? {
         var head = try read { tables throws(StoreError) in try tables.head() }?.stored
-        (head?.rows, head?.events) = ([], [])
+        head?.rows = []
+        head?.events = []
         return head
     }
 

@@ -9,8 +9,8 @@ struct AckTrackerTests {
 
     @Test func `a client is answered with the last acknowledgement that is missing`() {
         var waiting = AckTracker()
-        let one = waiting.wait(RequestID(1), for: 2, until: 100)
-        let other = waiting.wait(RequestID(2), for: 1, until: 100)
+        let one = waiting.wait(1, for: 2, until: 100)
+        let other = waiting.wait(2, for: 1, until: 100)
         #expect(waiting.arrived([one]).map(\.request) == [])
         #expect(waiting.arrived([other, one]).map(\.request) == requests(2, 1))
         #expect(waiting.count == 0)
@@ -19,30 +19,30 @@ struct AckTrackerTests {
 
     @Test func `one peer may acknowledge several writes of a client at once`() {
         var waiting = AckTracker()
-        let number = waiting.wait(RequestID(1), for: 3, until: 100)
+        let number = waiting.wait(1, for: 3, until: 100)
         #expect(waiting.arrived([number, number]).map(\.request) == [])
         #expect(waiting.arrived([number]).map(\.request) == requests(1))
     }
 
     @Test func `a client that has waited long enough is let go, once`() {
         var waiting = AckTracker()
-        let first = waiting.wait(RequestID(1), for: 1, until: 100)
-        _ = waiting.wait(RequestID(2), for: 1, until: 110)
+        let first = waiting.wait(1, for: 1, until: 100)
+        _ = waiting.wait(2, for: 1, until: 110)
         #expect(waiting.nextDue == 100)
-        #expect(waiting.expire(at: 99).map(\.request) == [])
-        #expect(waiting.expire(at: 100).map(\.request) == requests(1))
+        #expect(waiting.expire(until: 99, at: 99).map(\.request) == [])
+        #expect(waiting.expire(until: 100, at: 100).map(\.request) == requests(1))
         #expect(waiting.arrived([first]).map(\.request) == [])
         #expect(waiting.nextDue == 110)
-        #expect(waiting.expire(at: .max).map(\.request) == requests(2))
+        #expect(waiting.expire(until: .max, at: .max).map(\.request) == requests(2))
         #expect(waiting.count == 0 && waiting.nextDue == nil)
     }
 
     @Test func `who was answered before the deadline does not come up at it`() {
         var waiting = AckTracker()
-        let number = waiting.wait(RequestID(1), for: 1, until: 100)
-        _ = waiting.wait(RequestID(2), for: 1, until: 100)
+        let number = waiting.wait(1, for: 1, until: 100)
+        _ = waiting.wait(2, for: 1, until: 100)
         _ = waiting.arrived([number])
-        #expect(waiting.expire(at: 100).map(\.request) == requests(2))
+        #expect(waiting.expire(until: 100, at: 100).map(\.request) == requests(2))
     }
 
     // MARK: In a cluster
@@ -121,13 +121,25 @@ struct AckTrackerTests {
         #expect(node.take(write)?.code == 0)
     }
 
-    @Test func `a drain is not reported as stored once the store has been emptied`() {
+    @Test func `a write is not reported as stored once the store has been emptied`() {
         var acks = AckTracker()
-        let report = DrainReport(key: key("a"), end: 1, isStored: false)
-        let number = acks.wait(RequestID(1), for: 2, until: 10, report: report)
-        acks.noteStored([number])
+        let number = acks.add(
+            .init(request: RequestID(1), missing: 1, storage: .awaited), peersWait: 10, at: 0)
+        _ = acks.update([number]) { $0.storage = .reached }
         acks.noteStoreEmptied()
-        let expired = acks.expire(at: 10)
-        #expect(expired.map(\.report?.isStored) == [false])
+        #expect(acks.expire(until: 10, at: 10).map(\.storage) == [.failed])
+    }
+}
+
+extension AckTracker {
+    fileprivate mutating func wait(_ request: UInt64, for missing: Int, until time: TimeSpan)
+        -> UInt64
+    {
+        let write = Write(request: RequestID(request), missing: missing, storage: .needless)
+        return add(write, peersWait: time, at: 0)
+    }
+
+    fileprivate mutating func arrived(_ numbers: [UInt64]) -> [Write] {
+        update(numbers) { $0.missing -= 1 }
     }
 }

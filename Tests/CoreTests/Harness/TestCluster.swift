@@ -66,8 +66,8 @@ final class TestCluster {
         nodes[address] = node
         order.removeAll { $0 == address }
         order.append(address)
-        if let stored { feed(node, .restored(stored)) }
-        feed(node, .started)
+        node.unjudged = stored
+        feed(node, stored.map(Input.storeFound) ?? .started)
         settle()
         return node
     }
@@ -131,6 +131,11 @@ final class TestCluster {
                         underWay.append(
                             Pending(from: address, call: call, due: now.monotonic + delay))
                     }
+                }
+                if let verdict = node.verdicts.first, let stored = node.unjudged.take() {
+                    isQuiet = false
+                    feed(node, .restored(verdict == .load ? stored : nil))
+                    feed(node, .started)
                 }
                 if node.takeJoined() {
                     isQuiet = false
@@ -252,7 +257,7 @@ final class TestCluster {
             unanswered.append(pending)
             return
         }
-        guard let callee = nodes[name], !callee.isJoining else {
+        guard let callee = nodes[name], !callee.isJoining || callee.isWaiting else {
             return fail(call, "refused", caller)
         }
         let id = callee.node.id
@@ -260,6 +265,7 @@ final class TestCluster {
             return reply(.notAdmitted("code -403"), from: id, at: callee.now.wall, to: call, caller)
         }
         guard let answer = callee.answer(call.exchange) else {
+            if callee.isWaiting { return fail(call, "not ready", caller) }
             return reply(.refused("no answer"), from: id, at: callee.now.wall, to: call, caller)
         }
         replies.append(answer)

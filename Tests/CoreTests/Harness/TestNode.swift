@@ -20,6 +20,11 @@ final class TestNode {
     var probes: [Probe] = []
     var checks: [CheckRun] = []
     private var hasJoined = false
+    /// Whether the port is open to the seeds' questions.
+    private(set) var isWaiting = false
+    private(set) var verdicts: [StoreVerdict] = []
+    /// The store, until the node has judged it.
+    var unjudged: Transaction?
     var afterStep: ((Node) -> Void)?
     /// What the node has handed to its store.
     private(set) var saves: [Transaction] = []
@@ -63,7 +68,9 @@ final class TestNode {
             case .call(let call): calls.append(call)
             case .probe(let probe): probes.append(probe)
             case .check(let run): checks.append(run)
-            case .joined: hasJoined = true
+            case .joined: (hasJoined, isWaiting) = (true, false)
+            case .waiting: isWaiting = true
+            case .judged(let verdict): verdicts.append(verdict)
             case .save(let transaction): saves.append(transaction)
             }
         }

@@ -187,11 +187,11 @@ import Testing
         _ = node.cancel("db")
         let later = restart(node, away: 29 * TimeSpan.day)
         var changes = Changes(isSameZone: true)
-        // The sender has history, so it confirms the store.
-        (changes.records, changes.lineage) = ([copy], Lineage())
-        changes.lineage?.forgottenUntil = .zero
+        changes.records = [copy]
         #expect(later.hear(changes).newer.map(\.isLasting) == [true] && later.held("db") == nil)
-        #expect(restart(node, away: 31 * TimeSpan.day).node.tombstoneCount == 0)
+        later.now.monotonic += 31 * TimeSpan.day
+        later.tick()
+        #expect(later.node.tombstoneCount == 0)
     }
 
     @Test func `pods that come and go displace no other app's lasting tombstone`() {

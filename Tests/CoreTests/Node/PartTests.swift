@@ -237,7 +237,7 @@ private func leases(slots: UInt32) -> Leases {
         let found = PeerReply(node: NodeID(2), outcome: .answered(.later))
         _ = cluster.receive(found, to: cluster.lastCall, records.registry, in: &now)
         now.effects = []
-        cluster.replicate([key("a")], as: .registration, for: RequestID(9), in: &now)
+        _ = cluster.replicate([key("a")], as: .registration, .needless, for: RequestID(9), in: &now)
         cluster.sendBatch(to: peer, records, in: &now)
         #expect(cluster.waitingWrites == 1 && now.effects.count == 1)
         let failure = PeerReply(outcome: .failed("cut"))
@@ -250,7 +250,7 @@ private func leases(slots: UInt32) -> Leases {
         var settings = NodeSettings()
         settings.hasStore = true
         var (store, now) = (StoreQueue(settings: settings, now: instant(0)), step(at: 0))
-        store.append(key("a").drain, waiting: [7], since: now.now)
+        store.append(urgent: [key("a").drain], waiting: [7], since: now.now)
         var acknowledged: [[UInt64]] = []
         for isEmpty in [true, false] {
             let head = Transaction(time: now.wall)

@@ -37,7 +37,7 @@ import Testing
         let second = start(
             "d2", cluster.store(days: 35, [cluster.instance("kept"), cluster.instance("gone")]))
         #expect(first.hosts() == ["kept"] && second.hosts() == ["kept"])
-        #expect(second.saves.first?.refusal == .outdated && second.saves.first?.startsOver == true)
+        #expect(second.verdicts == [.outdated] && second.saves.first?.startsOver == true)
     }
 
     @Test func `a store from before a forgotten end of a rule is set aside`() {
@@ -128,70 +128,33 @@ import Testing
         #expect(first.hosts().isEmpty)
     }
 
-    @Test func `what another cluster has accepted without its peers stays out`() {
-        let first = start("d1", cluster.store(days: 0, []))
-        var stored = cluster.store(days: 0, [cluster.instance("test-db", days: 0)], of: "staging")
-        stored.label?.unconfirmedSince = cluster.ago(days: 2)
-        start("d2", stored)
-        #expect(first.hosts().isEmpty)
-    }
-
     @Test(arguments: ["staging", ""])
     func `only a store with another name is foreign`(name: String) {
         let first = start("d1", cluster.store(days: 0, []))
         let second = start("d2", cluster.store(days: 0, [cluster.instance("db")], of: name))
         #expect(first.hosts() == (name.isEmpty ? ["db"] : []))
-        #expect(second.saves.first?.refusal == (name.isEmpty ? nil : .foreign))
+        #expect(second.verdicts == [name.isEmpty ? .load : .foreign(name)])
     }
 
     @Test func `a stranger at the address of a seed keeps no store out`() {
         start("d1", nil)
         cluster.notAdmitted = ["d2>d1"]
-        #expect(start("d2", cluster.store(days: 35, [cluster.instance("db")])).hosts() == ["db"])
+        #expect(start("d2", cluster.store(days: 5, [cluster.instance("db")])).hosts() == ["db"])
     }
 
-    @Test func `an old store stays old while the peers refuse its node`() throws {
-        let first = start("d1", cluster.store(days: 0, [cluster.tombstone("gone", days: 34)]))
-        cluster.notAdmitted = ["d2>d1", "d1>d2"]
-        let refused = start("d2", cluster.store(days: 35, [cluster.instance("gone")]))
-        let own = [cluster.tombstone("own", days: 0), cluster.instance("acknowledged", days: 0)]
-        let (split, version) = (
-            OperatorRule.Subject.split(appKey("a.b")).key, RecordVersion(at: cluster.now.wall)
-        )
-        let rule = Record(key: split, version: version, kind: .rule(.split(["2": 0])))
-        let given = Transaction.Row(key: split, record: rule, heard: version.time)
-        let stored = try kill(refused, at: "d2", [given, cluster.instance("gone")] + own)
-        cluster.notAdmitted = []
-        #expect(start("d2", stored).saves.first?.refusal == .outdated)
-        #expect(first.hosts() == ["acknowledged"] && first.splitInForce != nil)
-    }
-
-    @Test func `a cluster is renamed node by node`() throws {
-        let first = start("d1", cluster.store(days: 0, [cluster.instance("kept")]), name: "shop")
-        cluster.wait(2 * TimeSpan.minute)
-        let second = start("d2", cluster.store(days: 0, [cluster.instance("unsent")]), name: "shop")
-        #expect(first.hosts() == ["kept", "unsent"])
-        let label = try kill(second, at: "d2", []).label
-        #expect(label?.cluster == "shop" && label?.unconfirmedSince == nil)
-    }
-
-    @Test func `a mistyped name that is corrected loses nothing`() throws {
-        let first = start("d1", nil)
-        cluster.notAdmitted = ["d2>d1", "d1>d2"]
-        let mistyped = start("d2", cluster.store(days: 0, []), name: "prdo")
-        let stored = try kill(mistyped, at: "d2", [cluster.instance("unsent")])
-        cluster.notAdmitted = []
-        start("d2", stored)
-        #expect(first.hosts() == ["unsent"])
+    @Test func `a cluster is renamed in two rounds`() throws {
+        let rows = [cluster.instance("kept")]
+        let unnamed = start("d1", cluster.store(days: 0, rows), name: "")
+        let renamed = start("d1", try kill(unnamed, at: "d1", rows), name: "shop")
+        #expect(renamed.hosts() == ["kept"] && renamed.saves.last?.label?.cluster == "shop")
     }
 
     @Test(arguments: [true, false])
     func `a peer that has begun empty makes no store whole`(hasStore: Bool) {
-        if !hasStore { start("d1", nil, hasStore: false) }
         let second = cluster.start("d2", seeds: ["d1", "d2"]) { $0.hasStore = true }
         second.send { _, _ in .storeLost(true) }
         cluster.wait(20 * TimeSpan.second)
-        if hasStore { start("d1", nil) }
+        cluster.start("d1", seeds: ["d1", "d2", "d3"]) { $0.hasStore = hasStore }
         cluster.wait(4 * TimeSpan.minute)
         second.send { _, _ in .saved(isEmpty: false) }
         #expect(second.saves.last?.isCaughtUp == false)

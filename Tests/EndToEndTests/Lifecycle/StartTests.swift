@@ -60,7 +60,7 @@ extension SideBySideTests {
                 ]
                     + Self.identity,
                 environment: ["NOTIFY_SOCKET": folder.path(of: "notify"), "WATCHDOG_USEC": "60000"])
-            #expect(manager.receive() == "EXTEND_TIMEOUT_USEC=330000000")
+            #expect(manager.receive() == "EXTEND_TIMEOUT_USEC=630000000")
             #expect(manager.receive().hasPrefix("READY=1"))
             let time = seconds { for _ in 0..<20 { #expect(manager.receive() == "WATCHDOG=1") } }
             #expect(time < 15, "one a second would take 20 s")

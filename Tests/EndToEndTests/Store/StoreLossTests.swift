@@ -131,23 +131,6 @@ extension SideBySideTests {
             #expect(try files.contentsOfDirectory(atPath: folder.path).count == 2)
         }
 
-        @Test func `the store of another cluster is kept out of a running one`() throws {
-            let staging = try start("[cluster]\nname = \"staging\"\n")
-            #expect(try staging.register("test-db", permanent).code == 0)
-            #expect(staging.stop() == .exited(0))
-            let settings = "[cluster]\nname = \"production\"\n[registry]\nlease_seconds = 1\n"
-            let peer = try NodeProcess(
-                "[store]\nfolder = \"\(folder.path(of: "peer"))\"\n" + settings)
-            #expect(try peer.register("db", permanent).code == 0)
-            let node = try NodeProcess(
-                "nodes = [\"127.0.0.1:\(peer.port)\"]\n[store]\nfolder = \"\(store)\"\n" + settings)
-            #expect(eventually { node.child.errors.text.contains("another cluster.name") })
-            #expect(try eventually { try node.hostnames() == ["db"] })
-            #expect(try eventually(within: 40) { try !has(node, "store_lost") })
-            #expect(try peer.hostnames() == ["db"])
-            #expect(files.fileExists(atPath: store + "/registry.foreign.db"))
-        }
-
         @Test func `an audit file that cannot be written is a problem until it can`() throws {
             let file = folder.path(of: "audit.log")
             try files.createDirectory(atPath: file, withIntermediateDirectories: false)

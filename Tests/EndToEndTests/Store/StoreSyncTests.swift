@@ -10,7 +10,7 @@ extension SideBySideTests {
     /// What a power cut would leave, judged by the order of the node's system calls.
     @Suite(.enabled(if: FileManager.default.isExecutableFile(atPath: strace)))
     struct StoreSyncTests {
-        @Test func `a registration is synced unasked, and a drain before its response`() throws {
+        @Test func `a lease is synced unasked, and other writes before their response`() throws {
             let folder = try TemporaryFolder()
             // With -D the node stays the child of this test.
             let tracer = [
@@ -34,6 +34,12 @@ extension SideBySideTests {
             #expect(eventually { calls(after: "second-host").contains { $0.contains("stored") } })
             let before = calls(after: "second-host").prefix { !$0.contains("stored") }
             #expect(before.contains(where: isSync))
+
+            let permanent = [("metadata", #"{"discovery.lease":"permanent"}"#)]
+            #expect(try node.register("third-host", permanent).code == 0)
+            func isResponse(_ call: Substring) -> Bool { call.contains("HTTP/1.1 200") }
+            #expect(eventually { calls(after: "third-host").contains(where: isResponse) })
+            #expect(calls(after: "third-host").prefix { !isResponse($0) }.contains(where: isSync))
         }
     }
 }

@@ -62,6 +62,40 @@ extension SideBySideTests {
             }
         }
 
+        @Test func `a kill right after the response loses no write without a lease`() throws {
+            let permanent = [("metadata", #"{"discovery.lease":"permanent"}"#)]
+            let flags = ["--store", folder.path(of: "store")]
+            var node = try NodeProcess(NodeProcess.foreignProtocols, flags: flags)
+            func crash() throws {
+                #expect(node.stop(SIGKILL) != .none)
+                node = try NodeProcess(NodeProcess.foreignProtocols, flags: flags)
+            }
+            for host in ["h1", "h2"] { #expect(try node.register(host, permanent).code == 0) }
+            try crash()
+            #expect(try node.upHosts == ["h1", "h2"])
+            #expect(try node.post("/discovery/set", Form.key("h1", [("status", "2")])).code == 0)
+            try crash()
+            #expect(try node.upHosts == ["h2"])
+            #expect(try node.cancel("h2").code == 0)
+            try crash()
+            #expect(try node.hostnames() == ["h1"])
+            let service = #"{"Name":"web","Address":"127.0.0.1","Port":8080}"#
+            let request =
+                "PUT /v1/agent/service/register HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                + "Content-Length: \(service.utf8.count)\r\n\r\n\(service)"
+            #expect(try node.connect().exchange(request).status == 200)
+            try crash()
+            #expect(try node.get("/v1/catalog/service/web").text.contains("8080"))
+        }
+
+        @Test func `a write without a lease says that a failing disk has not stored it`() throws {
+            try folder.write("file", "")
+            let node = try start("file/store")
+            let reply = try node.register("h1", [("metadata", #"{"discovery.lease":"permanent"}"#)])
+            #expect(try reply.code == 0 && reply.text.contains(#""stored":false"#))
+            #expect(try node.problems().contains { $0.hasPrefix("store_failing") })
+        }
+
         @Test func `all nodes are killed at once, and no consumer sees a shorter list`() throws {
             let zones = ["sh001", "sh001", "sh001"]
             let seats = try zones.indices.map { index in

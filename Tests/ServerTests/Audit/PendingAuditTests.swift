@@ -18,7 +18,7 @@ import Testing
                 audit.begin(
                     .drain(drain), by: Caller(source: .local(1), address: "::1"), for: ticket)
             }
-            audit.end(tickets[0], .finished(.done))
+            audit.end(tickets[0], .finished(.done()))
             audit.end(tickets[1], .finished(.refused(.overloaded, "full")))
             audit.end(tickets[2], .abandoned)
             audit.end(tickets[2], .unknown)

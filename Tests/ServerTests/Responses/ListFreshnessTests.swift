@@ -20,7 +20,7 @@ import Testing
     /// Writes the version of each list as one byte.
     private struct VersionEncoder: ResponseEncoder {
         func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-            let head = StatusEncoder().encode(.done, into: &body)
+            let head = StatusEncoder().encode(.done(), into: &body)
             if case .apps(let views, _) = outcome { body.bytes = views.map { UInt8($0.latest) } }
             return head
         }
@@ -31,7 +31,7 @@ import Testing
         static var nice: UInt8 { UInt8(clamping: getpriority(.init(PRIO_PROCESS.rawValue), 0)) }
 
         func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-            let head = StatusEncoder().encode(.done, into: &body)
+            let head = StatusEncoder().encode(.done(), into: &body)
             body.bytes = [Self.nice]
             return head
         }

@@ -48,7 +48,7 @@ import Testing
         var unsent: [Response] = []
         while !memory.isExhausted { unsent.append(try shared(sums, encoder)) }
         let naive = AnyEncoder(NaiveEncoder(byteCount: 100_000))
-        #expect(kind(sums, encoder) == "no memory" && kind(.done, naive) == "no memory")
+        #expect(kind(sums, encoder) == "no memory" && kind(.done(), naive) == "no memory")
         unsent = []
         #expect(memory.bytes == 0 && kind(sums, encoder) == "shared")
     }
@@ -95,7 +95,7 @@ import Testing
 
     @Test mutating func `only a small response is copied from the buffer`() {
         let nodes = (0..<10_000).map { NodeEntry(address: "10.0.0.\($0):1", status: 0, zone: "z") }
-        #expect(kind(.nodes(nodes)) == "shared" && kind(.done) == "buffer")
+        #expect(kind(.nodes(nodes)) == "shared" && kind(.done()) == "buffer")
         #expect(responder.buffer == bytes(#"{"code":0,"message":"0","ttl":1}"#))
     }
 
@@ -134,7 +134,9 @@ import Testing
             node: Node(
                 settings: NodeSettings(), id: NodeID(1), seed: 1, now: now,
                 makeAttachment: { [memory] in BodyCache(rowCount: $0, in: memory) }),
-            log: NodeLog(logger: silentLogger), memory: memory, onJoined: {}, onSave: { _ in })
+            log: NodeLog(logger: silentLogger), memory: memory,
+            store: try StoreWriter(settings: StoreSettings(), logger: silentLogger),
+            onOpening: { _ in })
         func run(_ make: (inout Batch) throws -> Operation) rethrows {
             var turn = Turn(loop: 0, loopCount: 1)
             let operation = try make(&turn.batch)

@@ -55,11 +55,7 @@ import Testing
         switch exchange {
         case .changes(var changes):
             changes.unreadable = []
-            if changes.lineage?.formerName == "" { changes.lineage?.formerName = nil }
             return .changes(changes)
-        case .entries(var entries):
-            if entries.lineage?.formerName == "" { entries.lineage?.formerName = nil }
-            return .entries(entries)
         default: return exchange
         }
     }
@@ -74,7 +70,6 @@ import Testing
             changes.unreachableZones.removeAll(where: \.isEmpty)
             changes.unsteady.removeAll(where: \.isEmpty)
             changes.backlogZones.removeAll(where: \.isEmpty)
-            if changes.lineage.formerName == "" { changes.lineage.formerName = nil }
             return .changes(changes)
         default: return reply
         }

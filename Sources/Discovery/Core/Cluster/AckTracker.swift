@@ -1,42 +1,50 @@
 /// The clients whose writes wait for acknowledgements. A client gets its response once every
-/// reachable node of the zone has its write, or after `acknowledgementWait`. An operator also waits
-/// for other zones and for the store. Nothing waits for an unreachable node.
+/// reachable node of the zone has its write, or after `acknowledgementWait`. A write without a
+/// lease also waits until it is on the disk or at a peer. An operator waits for other zones, and
+/// for the disk in any case. Nothing waits for an unreachable node.
 struct AckTracker {
     struct Write {
         let request: RequestID
-        /// How many acknowledgements are missing.
-        fileprivate var missing: Int
+        /// How many acknowledgements of peers are missing.
+        var missing: Int
+        var storage: Storage
+        /// After so many acknowledgements, each key of the write is at some peer.
+        var copiesNeeded = Int.max
         /// What is known of the response to an operator; nil for other writes.
         var report: (any OperatorReport)?
+        fileprivate(set) var storageDeadline = Instant.min
+
+        var isComplete: Bool { missing <= 0 && storage != .awaited }
     }
 
     private var waiting: [UInt64: Write] = [:]
     private var deadlines = DeadlineQueue<UInt64>()
     private var lastNumber: UInt64 = 0
+    /// When a write has last waited for the disk in vain.
+    private(set) var lastUnstored = Instant.longAgo
 
     var count: Int { waiting.count }
     var nextDue: Instant? { deadlines.nextDue }
 
-    /// Returns a number for the client, by which `arrived` finds it.
-    mutating func wait(
-        _ request: RequestID, for missing: Int, until time: Instant,
-        report: (any OperatorReport)? = nil
-    ) -> UInt64 {
+    /// Returns a number for the client, by which `update` finds it.
+    mutating func add(_ write: Write, peersWait: TimeSpan, at now: Instant) -> UInt64 {
         lastNumber += 1
-        waiting[lastNumber] = Write(request: request, missing: missing, report: report)
-        deadlines.add(lastNumber, due: time)
+        var write = write
+        write.storageDeadline = now.addingSaturated(Storage.waitMax)
+        waiting[lastNumber] = write
+        let due = write.missing > 0 ? now.addingSaturated(peersWait) : write.storageDeadline
+        deadlines.add(lastNumber, due: due)
         return lastNumber
     }
 
-    /// Counts one acknowledgement for each of the numbers. Returns the writes for which none is
-    /// missing any more.
-    mutating func arrived(_ numbers: [UInt64]) -> [Write] {
+    /// Returns the writes that the change has completed.
+    mutating func update(_ numbers: [UInt64], _ change: (inout Write) -> Void) -> [Write] {
         var complete: [Write] = []
         for number in numbers {
             guard var write = waiting[number] else { continue }
-            write.missing -= 1
-            waiting[number] = write.missing > 0 ? write : nil
-            if write.missing <= 0 { complete.append(write) }
+            change(&write)
+            waiting[number] = write.isComplete ? nil : write
+            if write.isComplete { complete.append(write) }
         }
         return complete
     }
@@ -46,25 +54,30 @@ struct AckTracker {
         for number in numbers { waiting[number]?.report?.untold.append(address) }
     }
 
-    mutating func noteStored(_ numbers: [UInt64]) {
-        for number in numbers { waiting[number]?.report?.isStored = true }
-    }
-
     mutating func noteStoreEmptied() {
-        for number in Array(waiting.keys) where waiting[number]?.report?.isStored == true {
-            waiting[number]?.report?.isStored = false
+        for number in Array(waiting.keys) where waiting[number]?.storage == .reached {
+            waiting[number]?.storage = .failed
         }
     }
 
-    /// Returns the writes whose clients have waited long enough.
-    mutating func expire(at now: Instant) -> [Write] {
-        var expired: [Write] = []
+    /// Ends the waits for peers that are due by `time`. Returns the writes that wait no more.
+    mutating func expire(until time: Instant, at now: Instant) -> [Write] {
+        var (expired, prolonged) = ([Write](), [(number: UInt64, due: Instant)]())
         // The deadline of a write that is complete goes early, so that it wakes no node.
         while let number = deadlines.first,
-            deadlines.popDue(at: waiting[number] == nil ? .max : now) != nil
+            deadlines.popDue(at: waiting[number] == nil ? .max : time) != nil
         {
-            if let write = waiting.removeValue(forKey: number) { expired.append(write) }
+            guard let write = waiting[number] else { continue }
+            if write.storage == .awaited, now < write.storageDeadline {
+                waiting[number]?.missing = 0
+                prolonged.append((number, write.storageDeadline))
+            } else {
+                if write.storage == .awaited { lastUnstored = now }
+                waiting[number] = nil
+                expired.append(write)
+            }
         }
+        for (number, due) in prolonged { deadlines.add(number, due: due) }
         return expired
     }
 }

@@ -1,38 +1,37 @@
 /// Writes whose clients wait for the peers.
 extension Cluster {
-    /// How long an operator waits for the other nodes and for the store.
-    private static let operatorWait = 2 * TimeSpan.second
-
-    /// Replicates a client's writes, and responds once the nodes of the zone have them.
+    /// Replicates a client's writes, and responds once the nodes of the zone have them. Returns the
+    /// numbers that the store has to acknowledge.
     mutating func replicate(
-        _ keys: [InstanceKey], as priority: Outbox.Priority, for id: RequestID, in step: inout Step
-    ) {
+        _ keys: [InstanceKey], as priority: Outbox.Priority, _ storage: Storage, for id: RequestID,
+        in step: inout Step
+    ) -> [UInt64] {
         let wait = settings.acknowledgementWait
-        let missing = wait > .zero ? peers.count(where: \.isAwaited) * keys.count : .zero
-        guard missing > 0 else {
-            step.respond(to: id, .done)
-            return replicate(keys, as: priority, at: step.now)
-        }
-        let number = acks.wait(id, for: missing, until: step.now.addingSaturated(wait))
+        let count = wait > .zero ? peers.count(where: \.isAwaited) : 0
+        var write = AckTracker.Write(request: id, missing: count * keys.count, storage: storage)
+        write.copiesNeeded = count * (keys.count - 1) + 1
+        let number = write.isComplete ? nil : acks.add(write, peersWait: wait, at: step.now)
         replicate(keys, as: priority, waiting: number, at: step.now)
+        if write.isComplete { respond(to: write, in: &step) }
+        return number.map { [$0] } ?? []
     }
 
-    /// Replicates an operator's rule, and responds once the peers and the store have it. Returns
-    /// the numbers that the store has to acknowledge, if `report.isStored` says that there is one.
+    /// The same for an operator's rule.
     mutating func replicate(
-        _ report: some OperatorReport, for id: RequestID, in step: inout Step
+        _ report: some OperatorReport, _ storage: Storage, for id: RequestID, in step: inout Step
     ) -> [UInt64] {
         let key = report.keys[0]
         let targets = recipients(of: key)
-        let missing = targets.count { peers[$0].isReachable } + (report.isStored == nil ? 0 : 1)
-        let deadline = step.now.addingSaturated(Self.operatorWait)
+        let missing = targets.count { peers[$0].isReachable }
+        let write = AckTracker.Write(
+            request: id, missing: missing, storage: storage, report: report)
         let waiting =
-            missing > 0 ? [acks.wait(id, for: missing, until: deadline, report: report)] : []
+            write.isComplete ? [] : [acks.add(write, peersWait: Storage.waitMax, at: step.now)]
         for peer in targets {
             peers[peer].outbox.append(
                 key, waiting: peers[peer].isReachable ? waiting : [], since: step.now)
         }
-        if missing == 0 { step.respond(to: id, completed(report)) }
+        if write.isComplete { respond(to: write, in: &step) }
         return waiting
     }
 
@@ -50,17 +49,22 @@ extension Cluster {
         return otherPeers.filter { $0.isMember && $0.isBilibili }.map(\.address)
     }
 
-    /// Counts an acknowledgement for each number: a peer has the write, or is not waited for any
-    /// more.
-    mutating func acknowledge(_ numbers: [UInt64], in step: inout Step) {
-        for write in acks.arrived(numbers) { respond(to: write, in: &step) }
+    /// Counts an acknowledgement for each number. `isCopied`: a node of this project has the write.
+    /// Otherwise the peer is only not waited for any more.
+    mutating func acknowledge(_ numbers: [UInt64], isCopied: Bool = false, in step: inout Step) {
+        let complete = acks.update(numbers) { write in
+            write.missing -= 1
+            if isCopied { write.copiesNeeded -= 1 }
+            if write.copiesNeeded <= 0, write.storage != .needless { write.storage = .reached }
+        }
+        for write in complete { respond(to: write, in: &step) }
     }
 
     /// `isEmpty`: the store has lost what it had acknowledged before.
     mutating func acknowledgeStored(_ numbers: [UInt64], isEmpty: Bool, in step: inout Step) {
         if isEmpty { acks.noteStoreEmptied() }
-        acks.noteStored(numbers)
-        acknowledge(numbers, in: &step)
+        let complete = acks.update(numbers) { $0.storage = .reached }
+        for write in complete { respond(to: write, in: &step) }
     }
 
     /// The clients of writes that the peer will not be sent wait no longer.
@@ -73,19 +77,22 @@ extension Cluster {
     var hasDeadlines: Bool { acks.nextDue != nil }
 
     mutating func expireAcks(until time: Instant, in step: inout Step) {
-        for write in acks.expire(at: time) {
-            step.journal.statistics.acknowledgementsMissed += 1
+        for write in acks.expire(until: time, at: step.now) {
+            if write.missing > 0 { step.journal.statistics.acknowledgementsMissed += 1 }
             respond(to: write, in: &step)
         }
     }
 
     private func respond(to write: AckTracker.Write, in step: inout Step) {
-        step.respond(to: write.request, write.report.map(completed) ?? .done)
+        let isStored = write.storage == .needless ? nil : write.storage == .reached
+        let outcome = write.report.map { completed($0, isStored: isStored) }
+        step.respond(to: write.request, outcome ?? .done(isStored: isStored ?? true))
     }
 
     /// The report with the nodes that know of the write by now, and those that do not.
-    private func completed(_ report: any OperatorReport) -> Outcome {
+    private func completed(_ report: any OperatorReport, isStored: Bool?) -> Outcome {
         var report = report
+        report.isStored = isStored
         let rejecting = report.untold
         (report.told, report.untold) = ([address], [])
         for peer in otherPeers where peer.isMember && !(report is TrafficReport && peer.isBilibili)

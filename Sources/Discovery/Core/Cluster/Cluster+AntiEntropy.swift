@@ -17,6 +17,10 @@ extension Cluster {
     /// Sends the peer this node's digest, or a ping.
     mutating func beginSync(with index: PeerIndex, _ records: RecordSource, in step: inout Step) {
         let (peer, now) = (index.index, step.now)
+        guard hasStarted else {
+            let question = ping(peer, in: &step)
+            return peers[peer].beganSync(question, next: now + TimeSpan.second, at: now)
+        }
         if let (selection, _) = peers[peer].differing.take() {
             let digests = records.bucketDigests.groups(selection)
             let groups = DigestGroups(selection: selection, digests: digests)
@@ -37,8 +41,6 @@ extension Cluster {
     /// node: the usual paths may be broken then. Where a comparison is costly, an unreachable peer
     /// is probed first.
     private func needsComparison(_ peer: Int, _ records: RecordSource, at now: Instant) -> Bool {
-        // The peer must judge an unconfirmed store before it gets any record of it.
-        if lineage.unconfirmed != nil, !peers[peer].hasToldLineage { return false }
         if startupSync.isRunning { return true }
         if peers[peer].hasFailedCall, isDistant(peer) || peers[peer].isBilibili {
             return false
@@ -111,7 +113,8 @@ extension Cluster {
     }
 
     private mutating func ping(_ peer: Int, in step: inout Step) -> SyncRequest {
-        let changes = Changes(isSameZone: peers[peer].zone == zone)
+        var changes = Changes(isSameZone: peers[peer].zone == zone)
+        changes.asksForPast = !hasStarted
         return SyncRequest(flight: call(peer, .changes(changes), in: &step), kind: .ping)
     }
 

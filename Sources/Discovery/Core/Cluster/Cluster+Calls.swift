@@ -20,16 +20,10 @@ extension Cluster {
         case sync(SyncRequest, ExchangeReply)
     }
 
-    /// A node with an unconfirmed store names it in each message that moves records. A node with
-    /// history says so to a peer that may lack history, because that peer may be unable to call.
     mutating func call(
         _ peer: Int, _ exchange: Exchange, extraTime: TimeSpan = .zero, in step: inout Step
     ) -> PeerLink.Flight {
         peers[peer].statistics.calls += 1
-        var exchange = exchange
-        if lineage.unconfirmed != nil || !lineage.lacksHistory && !hasHistory(.init(index: peer)) {
-            exchange.introduce(lineage)
-        }
         var call = PeerCall(
             id: nextCall(), address: peers[peer].address, exchange: exchange,
             timeout: peers[peer].link.patience(settings) + extraTime)
@@ -120,7 +114,8 @@ extension Cluster {
     }
 
     private mutating func takeTime(_ wall: WallTime?, of peer: Int, in step: inout Step) {
-        guard let wall else { return }
+        // Two nodes that wait for each other would swap their clocks.
+        guard let wall, hasStarted else { return }
         let offset = wall - WallTime(step.now.nanoseconds)
         let change = offset.subtractingSaturated(peers[peer].clockOffset ?? .min)
         peers[peer].clockOffset = offset
@@ -138,6 +133,7 @@ extension Cluster {
         of reply: PeerReply, by peer: Int, _ registry: Registry, in step: inout Step
     ) {
         guard case .answered(let answer) = reply.outcome else { return }
+        if let past = answer.past { peers[peer].past = past }
         // A bilibili node may have taken the place of another node. The transition that follows
         // chooses the targets anew.
         guard reply.node != nil else { return peers[peer].linkReport = nil }
@@ -146,8 +142,7 @@ extension Cluster {
         peers[peer].linkReport = Peer.LinkReport(
             time: step.now, cannotReachThisNode: changes.missed.contains(address),
             unreachableZones: changes.unreachableZones, unsteady: changes.unsteady,
-            isStuttering: changes.isStuttering, backlogZones: changes.backlogZones,
-            lacksHistory: changes.lineage.lacksHistory)
+            isStuttering: changes.isStuttering, backlogZones: changes.backlogZones)
         if changes.unsteady != before?.unsteady ?? []
             || changes.isStuttering != before?.isStuttering ?? false
         {

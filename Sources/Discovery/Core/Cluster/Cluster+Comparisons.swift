@@ -95,6 +95,11 @@ extension Cluster {
     ) {
         (peers[peer].statistics.skipped, peers[peer].round) = (0, round)
         guard peers[peer].checksIndirectly else { return }
+        // No comparison finds a tombstone that this node lacks. A starting node cannot know yet
+        // whether the peer has history.
+        if startupSync.isRunning || hasHistory(PeerIndex(index: peer)) {
+            peers[peer].round?.tombstonesAfter = tombstonesAfter
+        }
         let wantsAll = address.isEmpty || peers[peer].cannotReachThisNode
         peers[peer].round?.buckets.insert(
             contentsOf: wantsAll ? [registry.healthBucket] : health, at: 0)

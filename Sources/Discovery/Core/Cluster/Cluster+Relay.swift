@@ -59,7 +59,7 @@ extension Cluster {
         requeueBatches(of: peer, registry, in: &step)
         var outbox = exchange(&peers[peer].outbox, with: Outbox())
         let renewals = exchange(&peers[peer].renewals, with: RenewalQueue())
-        peers[peer].resends.dropObservations()
+        peers[peer].resends = Resends()
         peers[peer].statistics.divergent = 0
         let (zone, node) = (peers[peer].zone, peers[peer].node)
         let heir = peers.firstIndex { other in

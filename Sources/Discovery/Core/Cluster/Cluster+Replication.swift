@@ -137,7 +137,8 @@ extension Cluster {
             acks.noteRejection(waiting, by: peers[peer].address)
             forgetRenewals(of: rejected, at: peer, registry)
         }
-        acknowledge(batch.waiting, in: &step)
+        let isCopied = rejected.isEmpty && peers[peer].hasProtocol
+        acknowledge(batch.waiting, isCopied: isCopied, in: &step)
         let renewalCount = changes.renewals.count
         let underWay = Set(
             reply.wanted.isEmpty ? [] : peers[peer].batches.flatMap(\.writes).map(\.key))

@@ -15,6 +15,7 @@ extension Cluster {
 
     var targetAddresses: [String] { peers.filter { $0.target != nil }.map(\.address) }
     var waitingWrites: Int { acks.count }
+    var lastUnstoredWrite: Instant { acks.lastUnstored }
     var membersRefused: Int { refusedCount }
 
     /// Roughly the memory of all that waits for the peers.
@@ -25,7 +26,6 @@ extension Cluster {
                 count += peers[peer].outbox.writeCount * Outbox.writeBytes
                 count += peers[peer].renewals.count * SlotQueue.entryBytes
                 count += peers[peer].resends.count * SlotQueue.entryBytes
-                count += peers[peer].resends.tombstones.count * MemoryLayout<InstanceKey>.stride
             }
             return count
         }

@@ -38,15 +38,6 @@ extension Cluster {
         }
     }
 
-    /// No comparison finds a tombstone that a peer lacks. Without these tombstones, the peer would
-    /// take a deregistered instance back from an old store. Replication brings it the later ones,
-    /// so the keys are taken at the first contact. They wait until the peer is a target.
-    mutating func sendTombstones(to peer: PeerIndex, _ removals: Removals) {
-        let (index, node) = (peer.index, peers[peer.index].node)
-        if exchange(&peers[index].resends.tombstonesFor, with: node) == node { return }
-        peers[index].resends.tombstones = removals.lastingKeys
-    }
-
     /// Whether to call `advanceResends`.
     @inline(__always)
     mutating func hasResends(for peer: PeerIndex) -> Bool {
@@ -96,9 +87,6 @@ extension Cluster {
             }
             if let (slot, _) = peers[peer].resends.records.popFirst() {
                 peers[peer].outbox.append(registry[slot].key, as: .repair, since: now)
-            }
-            if peers[peer].target != nil, let key = peers[peer].resends.tombstones.popFirst() {
-                peers[peer].outbox.append(key, as: .repair, since: now)
             }
         }
     }

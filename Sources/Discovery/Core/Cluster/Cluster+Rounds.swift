@@ -35,7 +35,7 @@ extension Cluster {
         // A response that has waited for the end of a pause is too old to be merged.
         case .answered(.entries(let differences)) where step.input.age == .zero:
             take(differences, to: page, from: peer, registry, in: &step)
-        // A peer that may not exchange records yet responds with its lineage.
+        // A peer of release 1.6 responds with `changes` until it has judged its store.
         case .answered(.entries), .answered(.later), .answered(.changes):
             abortRound(with: peer, at: step.now)
         default: stopWaiting(for: peer, at: step.now)
@@ -69,6 +69,11 @@ extension Cluster {
         round.buckets += page.buckets.dropFirst(max(1, differences.bucketCount)).reversed()
         if differences.bucketCount == 0, let bucket = page.buckets.first {
             round.interrupted.append((bucket, registry.digest(of: bucket)))
+        }
+        if page.buckets.isEmpty, let asked = round.tombstonesAfter {
+            let last = differences.records.last?.version ?? asked
+            round.tombstonesAfter = last > asked ? last : nil
+            if last <= asked, hasHistory(PeerIndex(index: peer)) { tombstonesAfter = nil }
         }
         round.records.append(contentsOf: differences.records)
         peers[peer].round = round
@@ -163,6 +168,14 @@ extension Cluster {
         while !round.buckets.isEmpty, hasRoom(in: round, with: peer) {
             requestPage(of: &round, from: peer, records, in: &step)
         }
+        if round.pages.isEmpty, round.records.isEmpty, !round.isCutShort,
+            let version = round.tombstonesAfter
+        {
+            if hasHistory(index) { noteTombstonesKnown(until: version) }
+            var entries = Entries()
+            entries.tombstonesAfter = version
+            request(entries, in: &round, from: peer, registry, in: &step)
+        }
         guard round.pages.isEmpty, round.records.isEmpty else {
             peers[peer].round = round
             return false
@@ -181,12 +194,19 @@ extension Cluster {
         }
         let entries = records.entries(in: Array(buckets), bytesMax: settings.entriesBytesMax)
         round.buckets.removeLast(entries.buckets.count)
+        request(entries, in: &round, from: peer, records.registry, in: &step)
+    }
+
+    private mutating func request(
+        _ entries: Entries, in round: inout SyncRound, from peer: Int, _ registry: Registry,
+        in step: inout Step
+    ) {
         // The request waits at the peer behind those of other nodes.
         let flight = call(peer, .entries(entries), extraTime: 4 * settings.callTimeout, in: &step)
         round.pages.append(
             SyncRound.Page(
                 flight: flight, buckets: entries.buckets,
-                size: entries.buckets.reduce(0) { $0 + records.registry.keyBytes(in: $1) }))
+                size: entries.buckets.reduce(0) { $0 + registry.keyBytes(in: $1) }))
     }
 
     private mutating func end(_ round: SyncRound, with peer: Int, at now: Instant) -> Bool {

@@ -3,6 +3,8 @@
 enum StartupSync {
     /// No peer is called yet.
     case notBegun
+    /// The seeds are only asked for their `Past`.
+    case asking
     /// `waiting`: the numbers of the seeds that may still send everything.
     case running(deadline: Instant, waiting: [UInt32])
     case over
@@ -18,7 +20,7 @@ enum StartupSync {
         switch self {
         case .notBegun: false
         case .running(_, let waiting): waiting.contains(number)
-        case .over: true
+        case .asking, .over: true
         }
     }
 
@@ -35,15 +37,20 @@ enum StartupSync {
 
 extension Cluster {
     @inline(__always)
-    var hasStarted: Bool { if case .notBegun = startupSync { false } else { true } }
-
-    var isInStartupSync: Bool { startupSync.isRunning }
+    var hasStarted: Bool {
+        switch startupSync {
+        case .notBegun, .asking: false
+        case .running, .over: true
+        }
+    }
 
     /// Begins to wait for the seeds. All are called, and the first to respond sends the registry.
     /// `canServe`: the store had everything, so the node waits only briefly.
     mutating func start(canServe: Bool, at now: Instant) {
         let wait = canServe ? min(settings.joinTimeout, TimeSpan.second) : settings.joinTimeout
         startupSync = .running(deadline: now.addingSaturated(wait), waiting: peers.map(\.number))
+        if !peers.isEmpty { knowsPeersSince = now }
+        resumeStartupSync(at: now)
     }
 
     /// Returns true in the step in which the sync ends.

@@ -22,8 +22,9 @@ struct Cluster {
     var acks = AckTracker()
     var clock: ClusterClock
     var startupSync = StartupSync.notBegun
-    /// This node's, as of the present step.
-    private(set) var lineage = Lineage()
+    /// The node may lack the tombstones of permanent instances after this version. Nil once a peer
+    /// with history has sent them, and all its other records before.
+    var tombstonesAfter: RecordVersion? = .zero
     /// Whether the members are to be read again: `infra.discovery` has changed, or a refused member
     /// may find room.
     var areMembersStale = false
@@ -47,13 +48,6 @@ struct Cluster {
         }
     }
 
-    /// Forgets the peers. The numbers of calls go on, so no late response fits a new call.
-    mutating func startOver(in step: inout Step) {
-        expireAcks(until: .max, in: &step)
-        (peers, address, startupSync, knowsPeersSince) = ([], "", .notBegun, step.now)
-        addSeeds(at: step.now)
-    }
-
     mutating func announce(_ address: String) { self.address = address }
 
     mutating func nextCall() -> UInt64 {
@@ -62,7 +56,6 @@ struct Cluster {
     }
 
     mutating func setSettings(_ new: ClusterSettings) { settings = new }
-    mutating func setLineage(_ new: Lineage) { lineage = new }
 
     /// Adds a peer unless the address is known. Returns the peer's index, or nil if there are too
     /// many peers. A configured node always finds room.
@@ -86,17 +79,6 @@ struct Cluster {
 
     func address(of peer: PeerIndex) -> String { peers[peer.index].address }
     func isBilibili(_ peer: PeerIndex) -> Bool { peers[peer.index].isBilibili }
-    func hasHistory(_ peer: PeerIndex) -> Bool {
-        peers[peer.index].linkReport?.lacksHistory == false
-    }
-
-    var reachesNodeOfThisProject: Bool { peers.contains { $0.isReachable && $0.hasProtocol } }
-
-    /// How many other nodes have said whether they have history, and how many have not.
-    var lineages: (told: Int, missing: Int) {
-        let told = others.count { peers[$0].hasToldLineage }
-        return (told, others.count - told)
-    }
 
     var hasBilibiliPeer: Bool { peers.contains(where: \.isBilibili) }
 

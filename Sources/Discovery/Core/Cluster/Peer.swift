@@ -55,7 +55,6 @@ struct Peer {
         let isStuttering: Bool
         /// The zones between which and the peer many records are still on their way.
         let backlogZones: [String]
-        let lacksHistory: Bool
     }
 
     /// Identifies the peer. Numbers are never used again.
@@ -75,6 +74,8 @@ struct Peer {
     private(set) var node: NodeID?
     /// Nil after a failed call, because what the peer has said before is outdated when it returns.
     var linkReport: LinkReport?
+    /// What the peer has said last. A failed call does not take that back.
+    var past: Past?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
     var lacksHeartbeats = true
     var link = PeerLink()
@@ -107,9 +108,6 @@ struct Peer {
     var hasFailedCall: Bool { link.failures > 0 }
     var lastAnswered: Instant? { link.lastAnswered }
     var cannotReachThisNode: Bool { linkReport?.cannotReachThisNode == true }
-
-    /// True also for a bilibili node that is reachable, because it has no lineage.
-    var hasToldLineage: Bool { linkReport != nil || isReachable && node == nil }
 
     /// When the oldest open query for a heartbeat was queued.
     var queriesSince: Instant? {
@@ -156,7 +154,7 @@ struct Peer {
     }
 
     @inline(__always)
-    var hasResends: Bool { resends.count > 0 || target != nil && !resends.tombstones.isEmpty }
+    var hasResends: Bool { resends.count > 0 }
 
     /// Whether clients get their responses only once the peer has their writes.
     var isAwaited: Bool { target == .ownZone && isReachable }

@@ -29,6 +29,8 @@ struct SyncRound {
     /// The peer's digests of the buckets of instances.
     var digests: [UInt64]
     var pages: [Page] = []
+    /// Where the next page of tombstones begins. They come last, and in pages without buckets.
+    var tombstonesAfter: RecordVersion?
     /// What a bucket has taken in the last page. The first page is cautious.
     var bucketBytes = 4_096
     /// Records from the peer that this node has not merged yet.

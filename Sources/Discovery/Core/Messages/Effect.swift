@@ -9,8 +9,13 @@ package enum Effect {
     /// Make a check that an instance has declared.
     indirect case check(CheckRun)
     /// The node has finished asking the other nodes what they hold. Open the port, then send
-    /// `Input.announced`. This comes again if the node has started over.
+    /// `Input.announced`.
     case joined
+    /// The node waits for its seeds, which may be waiting too. Open the port for their questions.
+    case waiting
+    /// The verdict on an `Input.storeFound`, and never `.wait`. Load the store or set it aside,
+    /// then send `Input.restored`.
+    indirect case judged(StoreVerdict)
     /// Write this to the store, then say `Input.saved`.
     indirect case save(Transaction)
     /// Something an operator may want to read.
@@ -65,10 +70,6 @@ package enum Note: Sendable {
     /// The start has taken so many instances from the store, which was last written `away`
     /// ago.
     case restored(instances: Int, away: TimeSpan)
-    /// No peer has responded, so the node has loaded a store that peers might have refused.
-    case restoredUnconfirmed(Transaction.Refusal)
-    /// A peer has refused the store that this node's records come from.
-    case startingOver(Transaction.Refusal)
     /// The start is over, and `nodes` of the configured nodes are reachable.
     case joined(nodes: Int, of: Int, instances: Int)
     /// Another node responded for the first time.

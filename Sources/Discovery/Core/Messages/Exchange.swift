@@ -17,16 +17,6 @@ package enum Exchange: Equatable, Sendable {
     case consumers(ConsumerFilter)
     case checkRequests([IndirectCheckRequest])
     case zoneResults(ZoneResultQuery)
-
-    mutating func introduce(_ lineage: Lineage) {
-        if case .changes(var changes) = self {
-            changes.lineage = lineage
-            self = .changes(changes)
-        } else if case .entries(var entries) = self {
-            entries.lineage = lineage
-            self = .entries(entries)
-        }
-    }
 }
 
 package enum ExchangeReply: Equatable, Sendable {
@@ -45,6 +35,14 @@ package enum ExchangeReply: Equatable, Sendable {
     case zoneResults(ZoneResultPage)
     /// The node is reachable, but cannot respond to this query at present.
     case later
+
+    var past: Past? {
+        switch self {
+        case .changes(let reply): reply.past
+        case .entries(let differences): differences.past
+        default: nil
+        }
+    }
 }
 
 package struct Changes: Equatable, Sendable {
@@ -79,8 +77,8 @@ package struct Changes: Equatable, Sendable {
     /// Keys of records that the receiver left out while reading, because they break its limits. Not
     /// on the wire.
     package var unreadable: [InstanceKey] = []
-    /// The sender's lineage, if the receiver may need it; see `Cluster.call`.
-    package var lineage: Lineage?
+    /// Marks the ping of a node that judges its store. Even a waiting node responds to it.
+    package var asksForPast = false
 
     package init(isSameZone: Bool) { self.isSameZone = isSameZone }
 
@@ -123,9 +121,9 @@ package struct ChangesReply: Equatable, Sendable {
     package var isStuttering = false
     /// The zones that the responder has many records for, or gets a transfer of the registry from.
     package var backlogZones: [String] = []
-    /// Has the `formerName` only in the response to a ping or to another lineage.
-    package var lineage = Lineage()
-    /// Whether the responder has loaded no store, and so knows no removal from before its start.
+    package var past = Past()
+    /// Whether the responder has loaded no store. A peer of release 1.6 then sends its tombstones,
+    /// because it knows no `Entries.tombstonesAfter`.
     package var lacksRemovals = false
 
     package init() {}
@@ -149,8 +147,8 @@ package struct Entries: Equatable, Sendable {
     package var buckets: [UInt16]
     /// All instances in `buckets`.
     package var instances: [Entry]
-    /// As in `Changes`.
-    package var lineage: Lineage?
+    /// Asks, in the place of buckets, for the next tombstones of permanent instances.
+    package var tombstonesAfter: RecordVersion?
 
     package init(buckets: [UInt16] = [], instances: [Entry] = []) {
         self.buckets = buckets
@@ -169,6 +167,8 @@ package struct Differences: Equatable, Sendable {
     /// Records that the asking node left out while reading, because they break its limits. Not on
     /// the wire.
     package var skipped = 0
+    /// Comes with a page of tombstones.
+    package var past: Past?
 
     package init() {}
 }

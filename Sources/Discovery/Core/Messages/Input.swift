@@ -84,6 +84,10 @@ package enum Input: Sendable {
     case scheduled([Scheduled])
     /// The settings were read again. The node takes those that can change while it runs.
     indirect case reconfigured(NodeSettings)
+    /// The store's last transaction, without rows. The node responds with `Effect.judged`.
+    indirect case storeFound(Transaction)
+    /// The store cannot be read or written, until the next `saved`.
+    case storeFailed
     /// What the node's store holds; nil if that is nothing. Before `started`, unless the store
     /// could not be read then. In that case it writes nothing until it has sent this.
     /// A large store comes in parts; see `Transaction.isContinued`.

@@ -13,6 +13,10 @@ package struct NodeFacts: Sendable {
     package var apps: AppCensus
     package let rules: TrafficListing
     package let stranded: [Census.Stranded]
+    /// The seeds that have not responded; nil unless the node waits with an old store.
+    package let awaitedSeeds: [String]?
+    /// When a write has last been acknowledged after waiting for the disk in vain.
+    package let lastUnstoredWrite: Instant
     /// Whether the caller may learn of an app.
     package var isReadable: @Sendable (AppKey) -> Bool = { _ in true }
 }

@@ -1,7 +1,8 @@
 /// The result of an `Operation`. Expected failures are values, not errors.
 package enum Outcome: Sendable {
-    /// A successful registration, deregistration or update.
-    case done
+    /// A successful registration, deregistration or update. `isStored`: false if the write has no
+    /// lease, and is neither on the disk nor at a peer yet.
+    case done(isStored: Bool = true)
     case renewed(Instance, renewed: WallTime)
     /// A renewal from a node that holds an older version. That node takes over ours.
     case senderIsOlder(Instance, renewed: WallTime)

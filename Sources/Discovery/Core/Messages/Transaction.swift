@@ -35,8 +35,8 @@ package struct Transaction: Sendable {
     package struct Label: Equatable, Sendable {
         /// Empty: the cluster has no name.
         package var cluster: String
-        /// Nil once the node has history. Until then it is `UnconfirmedStore.since`, or the time of
-        /// an empty start, and `cluster` stays that of the loaded store.
+        /// Only in a store that release 1.6 had not merged with its cluster yet: until when the
+        /// store had followed that cluster.
         package var unconfirmedSince: WallTime?
         /// The node's env, or its former env for as long as instances are stranded there.
         package var env: String
@@ -46,14 +46,6 @@ package struct Transaction: Sendable {
         package init(cluster: String, env: String, forgottenUntil: RecordVersion) {
             (self.cluster, self.env, self.forgottenUntil) = (cluster, env, forgottenUntil)
         }
-    }
-
-    /// Why a node does not merge its store into the running cluster.
-    package enum Refusal: String, Sendable {
-        /// The peers have forgotten a removal that the store has missed.
-        case outdated
-        /// The store is of a cluster with another name.
-        case foreign
     }
 
     /// This machine's clock. The next start sees from it how long the node was
@@ -72,8 +64,6 @@ package struct Transaction: Sendable {
 
     // MARK: From the node
 
-    /// The store keeps its present file under another name, and begins a new one.
-    package var refusal: Refusal?
     /// Whether further transactions belong to the last one that has started over.
     package var isRefilling = false
     /// Whether a peer with the cluster's history has sent the node everything since its start.

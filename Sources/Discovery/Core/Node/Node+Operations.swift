@@ -1,10 +1,14 @@
 extension Node {
     static let stopping = Outcome.refused(.stopping, "this node is about to stop: ask another node")
+    package static let waiting = "this node waits for its seeds, because its store is old"
 
     /// Responds in this step, or leaves the operation with the part that responds later.
     mutating func perform(
         _ operation: Operation, _ id: RequestID, _ batch: borrowing Batch, in step: inout Step
     ) {
+        if restoration.isWaiting, !isServedWhileWaiting(operation) {
+            return step.respond(to: id, .refused(.notReady, Self.waiting))
+        }
         switch operation {
         case .renew(let renewal):
             let outcome = renew(batch.bytes.span.extracting(renewal.key.range), renewal, in: &step)
@@ -44,24 +48,22 @@ extension Node {
         }
     }
 
-    /// Nil: the request is refused, or waits in a backlog.
+    /// To a running peer the node stays unreachable, so that it is made no relay.
+    private mutating func isServedWhileWaiting(_ operation: Operation) -> Bool {
+        switch operation {
+        case .nodes(ofAllZones: false), .status: true
+        case .exchange(.changes(let changes)) where changes.asksForPast: changes.isPing
+        case .exchange: cluster.hasStarted
+        default: false
+        }
+    }
+
+    /// Nil: the request waits in a backlog.
     private mutating func respond(
         to exchange: Exchange, _ id: RequestID, _ batch: borrowing Batch, in step: inout Step
     ) -> ExchangeReply? {
         switch exchange {
-        case .changes(let changes):
-            if meet(changes.lineage, in: &step) || changes.isPing {
-                return .changes(take(changes, in: &step))
-            }
-            // The sender becomes a member, so that this node asks it for its lineage.
-            for record in changes.records
-            where record.key.isOfNode && restoration.knowledge.unconfirmed != nil {
-                _ = merge(record, in: &step)
-            }
-            // Any other response would tell the sender that its writes have arrived.
-            step.respond(to: id, .refused(.notReady, Self.awaitsConfirmation))
-        case .entries(let entries) where !meet(entries.lineage, in: &step):
-            return .changes(take(Changes(isSameZone: true), in: &step))
+        case .changes(let changes): return .changes(take(changes, in: &step))
         case .compare(let digest, let rules, let groups):
             let isComplete =
                 !watches.readiness.isProtected && watches.readiness.isComplete(at: step.now)
@@ -91,9 +93,14 @@ extension Node {
         }
         cost = 0
         while cost < WorkQueues.bytesPerStep, let (id, entries, _) = workQueues.entries.next() {
-            let differences = records.differences(
+            var differences = records.differences(
                 from: entries, bytesMax: settings.cluster.replyBytesMax,
                 withEvictions: !pauses.isJustOver(at: step.now), at: step.now)
+            if let version = entries.tombstonesAfter {
+                differences.past = past(in: step)
+                differences.records = removals.lasting(
+                    after: version, bytesMax: settings.cluster.replyBytesMax, at: step.now)
+            }
             step.respond(to: id, .exchanged(.entries(differences)))
             cost += entries.instances.count * WorkQueues.bytesPerLookUp
             cost += differences.records.reduce(0) { $0 + $1.sizeEstimate }

@@ -2,7 +2,6 @@
 extension Node {
     /// The cluster's part of a step, after the inputs have been applied.
     mutating func advanceCluster(in step: inout Step) {
-        if cluster.peerCount > 0 { cluster.setLineage(lineage(in: step)) }
         if cluster.needsMembers {
             let departures = cluster.updateMembers(registry, own: own.key, in: &step)
             noteMembers(after: departures, at: step.moment)
@@ -14,7 +13,7 @@ extension Node {
         }
         if cluster.finishStartupSync(instances: registry.instanceCount, in: &step) {
             watches.readiness.notePortOpen(at: step.now)
-            noteStartupSyncEnded(in: &step)
+            restoration.isWaiting = false
         }
         if !watches.readiness.isComplete(at: step.now) {
             watches.readiness.isInStepWithPeers = cluster.isInStep
@@ -83,7 +82,7 @@ extension Node {
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
         watches.readiness.noteCaughtUp(in: &step)
-        if !cluster.isBilibili(peer) { noteCaughtUp(with: peer) }
+        if cluster.hasCopiedHistory, cluster.hasHistory(peer) { restoration.isCaughtUp = true }
         leases.stability.noteCaughtUp(at: step.now)
     }
 
@@ -95,13 +94,6 @@ extension Node {
 
     mutating func receive(_ reply: PeerReply, to call: UInt64, in step: inout Step) {
         if takeForSurvey(reply, to: call, in: &step) { return }
-        var reply = reply
-        // A bilibili node has neither permanent instances nor rules, and so has no say on a store.
-        if case .answered(.changes(let response)) = reply.outcome, reply.node ?? id != id,
-            !meet(response.lineage, in: &step)
-        {
-            reply.outcome = .failed(Self.awaitsConfirmation)
-        }
         guard let contact = cluster.receive(reply, to: call, registry, in: &step) else { return }
         defer { if leases.lateCount > 0 { noteHorizons(at: step.now) } }
         let peer = contact.peer
@@ -115,12 +107,11 @@ extension Node {
             }
         }
         guard contact.hasResponded else { return }
-        beginHistoryIfFirst(at: step.wall)
+        if case .answered(let response) = reply.outcome, let past = response.past {
+            removals.noteForgotten(until: min(past.forgottenUntil, step.version))
+        }
         if hasHealthWork { bilibili.note(hasPeer: cluster.hasBilibiliPeer) }
         if cluster.isBilibili(peer) { beginMarkingDrains(in: &step) }
-        if case .answered(.changes(let response)) = reply.outcome, response.lacksRemovals {
-            cluster.sendTombstones(to: peer, removals)
-        }
         switch cluster.conclude(call, to: peer, reply.outcome, registry, in: &step) {
         case .changes(let reply, let sent): take(reply, to: sent, from: peer, in: &step)
         case .checkResponses(let checkResponses):
@@ -169,9 +160,7 @@ extension Node {
         (reply.refused, reply.isStuttering) = (changes.unreadable, pauses.isStuttering)
         cluster.describeLinks(in: &reply, at: step.now)
         if !checks.isEmpty { reply.missed = cluster.missedAddresses }
-        reply.lineage = lineage(in: step)
-        reply.lacksRemovals = restoration.knowledge.wantsTombstones
-        if !changes.isPing, changes.lineage == nil { reply.lineage.formerName = nil }
+        (reply.past, reply.lacksRemovals) = (past(in: step), !restoration.hasLoaded)
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.
         func sendBack(_ record: Record) {

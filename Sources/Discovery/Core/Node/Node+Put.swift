@@ -41,7 +41,7 @@ extension Node {
         if spec.declared.lifetime != .permanent,
             let cancel = removals.cancel(of: key, at: step.now), cancel.isLasting
         {
-            noteEndOfPermanence(in: cancel.version)
+            noteEndOfPermanence(in: cancel.version, at: step.now)
         }
         removals.forget(key)
         // An instance that starts in the future has the time of a clock that is ahead.
@@ -90,7 +90,7 @@ extension Node {
         if hasNewChecks || !openPorts.holds(slot) { checks.unwatchPort(of: slot, in: &step) }
         let ages = hasNewChecks ? leases.heartbeats.checkAges(of: slot, at: step.now) : []
         if before.lifetime == .permanent, declared.lifetime != .permanent {
-            noteEndOfPermanence(in: record.version)
+            noteEndOfPermanence(in: record.version, at: step.now)
         }
         if hasNewLease {
             let key = old.key

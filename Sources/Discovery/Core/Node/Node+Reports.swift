@@ -5,6 +5,8 @@ extension Node {
     package var isStopping: Bool { watches.isStopping }
     /// Whether the node does not listen yet.
     package var isJoining: Bool { cluster.address.isEmpty }
+    /// Whether the node has opened its port to its seeds' questions, and still asks its own.
+    package var isWaiting: Bool { restoration.isWaiting && restoration.inquiry != nil }
     package var isProtectedAtStart: Bool { watches.readiness.isProtected }
     package var isTransferring: Bool { watches.readiness.isTransferring }
     package var isSelfPreserving: Bool { leases.isSelfPreserving }
@@ -124,7 +126,9 @@ extension Node {
             registered: held(watches.nodesAppKey)?.instances ?? [],
             apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now),
             stranded: registry.census.stranded(
-                nodeZones: cluster.zones, formerEnv: restoration.formerEnv))
+                nodeZones: cluster.zones, formerEnv: restoration.formerEnv),
+            awaitedSeeds: isWaiting ? cluster.silentSeeds : nil,
+            lastUnstoredWrite: cluster.lastUnstoredWrite)
     }
 
     mutating func respond(to survey: EventSurvey, unheard: [String], in step: inout Step) {

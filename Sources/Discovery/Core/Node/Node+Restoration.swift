@@ -1,36 +1,10 @@
 /// What a node takes back from its store at a start.
 extension Node {
-    /// Nil: whatever the store may hold is replaced.
-    mutating func restore(_ stored: Transaction?, in step: inout Step) {
-        guard let stored else { return store.rewriteAll() }
-        if let since = stored.label?.unconfirmedSince { restoration.writesSince = since }
-        guard var unconfirmed = stored.unconfirmed(settings, at: step.wall) else {
-            return load(stored, in: &step)
-        }
-        // A store that is read late comes in one part, and the node may have history by then.
-        var judged = Lineage()
-        (judged.unconfirmed, judged.formerName) = (unconfirmed, stored.otherName(than: settings))
-        if !restoration.hasHistory {
-            let earlier = restoration.knowledge.unconfirmed
-            unconfirmed.knownUntil = max(unconfirmed.knownUntil, earlier?.knownUntil ?? .zero)
-            restoration.knowledge = .unconfirmed(unconfirmed, isOwn: true)
-        } else if let refusal = lineage(in: step).refusal(of: judged, at: step.wall) {
-            store.setAside(refusal)
-            return load(stored.writes(after: restoration.keptSince(refusal)), in: &step)
-        }
-        load(stored, in: &step)
-    }
-
-    /// With an unconfirmed store, the node waits for its seeds as long as an empty node does.
-    mutating func start(at now: Instant) {
-        let isConfirmed = restoration.knowledge.unconfirmed == nil
-        cluster.start(canServe: isConfirmed && watches.readiness.hasRestoredAll, at: now)
-    }
-
     /// The rows go through the same merge as the records of peers, and each instance has one lease
     /// to renew.
     mutating func load(_ part: Transaction, in step: inout Step) {
-        let (now, away) = (step.now, step.wall - part.time)
+        let (now, wall) = (step.now, cluster.machineTime(at: step.wall))
+        let away = wall - part.time
         step.input.isCatchUp = true
         // No row is refused for its version: this machine's clock may be the wrong one.
         let skewMax = exchange(&step.skewMax, with: .max)
@@ -42,7 +16,7 @@ extension Node {
         var refused: Set<InstanceKey> = []
         for index in part.mergeOrder {
             let record = part.record(
-                at: index, overdueAfter: settings.overdueAfter, wall: step.wall)
+                at: index, overdueAfter: settings.overdueAfter, wall: wall)
             guard let record else { continue }
             cluster.noteStored(version: record.version, at: now)
             prolongIfNeeded(record, in: &step)
@@ -64,7 +38,13 @@ extension Node {
         }
         step.storeTime = cluster.storeTime(at: now)
         settleRows(of: part, keeping: refused, at: now)
-        if !part.isContinued { finish(after: part, tookInstances: takesInstances, in: &step) }
+        // The ages of these rows must not jump when the store gets its next time.
+        for row in part.rows where part.pausedAge(of: row, at: wall) != nil {
+            store.append(urgent: [row.key], since: now)
+        }
+        if part.isContinued { return }
+        finish(after: part, tookInstances: takesInstances, in: &step)
+        step.log(.restored(instances: restoration.instanceCount, away: away))
     }
 
     /// Before the start, what was restored need not be written. Later it must be, because the
@@ -89,18 +69,15 @@ extension Node {
         store.restore(last.events, into: &step.journal.events)
         step.journal.index = nil
         feed.restart(hasStored: !last.events.isEmpty, in: &step)
-        removals.noteForgotten(
-            until: last.label?.forgottenUntil
-                ?? Transaction.forgottenByEarlierRelease(at: last.time))
+        removals.noteForgotten(until: last.forgottenUntil)
         if let env = last.label?.env, env != settings.env { restoration.formerEnv = env }
-        restoration.formerName = last.otherName(than: settings)
-        if restoration.knowledge.unconfirmed == nil, last.label?.unconfirmedSince == nil {
-            restoration.knowledge = .loaded
+        restoration.hasLoaded = true
+        if last.missing == 0, !last.isRestoredBackup, !restoration.isStoreLost {
+            cluster.noteTombstonesKnown(until: last.knownUntil)
         }
         // A store that was killed while it was filled holds too little to respond from.
         let count = restoration.instanceCount
         watches.readiness.noteRestored(
             all: tookInstances && count > 0 && last.missing <= count / 20)
-        step.log(.restored(instances: count, away: step.wall - last.time))
     }
 }

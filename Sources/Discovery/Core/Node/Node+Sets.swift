@@ -15,16 +15,22 @@ extension Node {
                 step.respond(to: id, rejection)
                 return cost
             }
+            // The provider repeats the report of a check.
+            let isLasting =
+                request.check == nil
+                && plans.contains {
+                    leases.isPermanent($0.slot) || $0.spec.declared.lifetime == .permanent
+                }
             let changed = plans.compactMap { carryOut($0, request, in: &step) }
             if request.sender.isClient {
-                cluster.replicate(changed, as: .withdrawal, for: id, in: &step)
+                acknowledge(changed, as: .withdrawal, isLasting: isLasting, for: id, in: &step)
                 // All changes are of one app. A client that reports a check is no operator.
                 if request.check == nil, let key = changed.first(where: registry.isAction) {
                     followAction(key, at: step.now)
                 }
             } else {
                 cluster.replicate(changed, as: .withdrawal, from: request.sender, at: step.now)
-                step.respond(to: id, .done)
+                step.respond(to: id, .done())
             }
         }
         return cost

@@ -4,10 +4,6 @@ extension Node {
     @inline(__always)
     mutating func saveDue(eventCount: Int) -> Instant? {
         guard store.isOn, cluster.hasStarted else { return nil }
-        // A file that the seeds refuse is set aside as it was found.
-        if restoration.knowledge.unconfirmed != nil, cluster.isInStartupSync, !isStopping {
-            return nil
-        }
         return store.nextDue(
             eventCount: eventCount, isStopping: watches.isStopping,
             isTransferring: watches.readiness.isTransferring)
@@ -31,13 +27,28 @@ extension Node {
         head.label = Transaction.Label(
             cluster: settings.clusterName, env: restoration.formerEnv ?? settings.env,
             forgottenUntil: forgottenUntil(in: step))
-        if let time = restoration.unconfirmedSince, cluster.mayHaveOwnPeer {
-            head.label?.unconfirmedSince = time
-            head.label?.cluster = restoration.formerName ?? settings.clusterName
-        }
-        head.isCaughtUp = restoration.knowledge == .transferred
+        head.isCaughtUp = restoration.isCaughtUp
         store.save(
             records, head: head, holdsAll: watches.readiness.holdsAll(at: step.now), in: &step)
+    }
+
+    var storage: Storage {
+        mutating get { store.storage(lastUnstored: cluster.lastUnstoredWrite) }
+    }
+
+    /// Replicates a client's write, and responds once it is safe. `isLasting`: no heartbeat would
+    /// bring the write back after a crash, so it has to be on the disk or at a peer.
+    mutating func acknowledge(
+        _ keys: [InstanceKey], as priority: Outbox.Priority, isLasting: Bool, for id: RequestID,
+        in step: inout Step
+    ) {
+        let storage = isLasting && !keys.isEmpty ? self.storage : .needless
+        let waiting = cluster.replicate(keys, as: priority, storage, for: id, in: &step)
+        if storage != .needless { store.append(urgent: keys, waiting: waiting, since: step.now) }
+    }
+
+    mutating func isPermanent(_ key: InstanceKey) -> Bool {
+        !leases.permanents.isEmpty && registry.find(key).map { leases.isPermanent($0) } == true
     }
 
     /// A clock that was ahead must not leave a time in the future.

@@ -14,7 +14,7 @@ extension Node {
                 overruleBilibiliWrite(of: record.key, in: &step)
                 cluster.replicate([record.key], from: registration.sender, at: step.now)
             }
-            return step.respond(to: id, .done)
+            return step.respond(to: id, .done())
         }
         var registration = registration
         if registration.isEdit, let slot = registry.find(registration.key),
@@ -22,6 +22,8 @@ extension Node {
         {
             return step.respond(to: id, rejection)
         }
+        let wasPermanent =
+            isPermanent(registration.key) || registration.replaces.contains { isPermanent($0) }
         if let rejection = putForClient(registration, in: &step) {
             return step.respond(to: id, rejection)
         }
@@ -36,7 +38,8 @@ extension Node {
         }
         // A registration with a basis is an update, such as a maintenance.
         let priority: Outbox.Priority = registration.basis == nil ? .registration : .withdrawal
-        cluster.replicate(keys, as: priority, for: id, in: &step)
+        let isLasting = wasPermanent || isPermanent(registration.key)
+        acknowledge(keys, as: priority, isLasting: isLasting, for: id, in: &step)
         if registration.basis != nil { followAction(registration.key, at: step.now) }
     }
 
@@ -178,7 +181,7 @@ extension Node {
         {
             cluster.replicate([key], as: .withdrawal, from: cancellation.sender, at: step.now)
         }
-        step.respond(to: id, stored == nil ? .notFound() : .done)
+        step.respond(to: id, stored == nil ? .notFound() : .done())
     }
 
     /// A deregistration that finds nothing is kept by name where the instance may still come from.
@@ -199,14 +202,17 @@ extension Node {
                 removals.evictionVersion(of: name, at: step.now))
             removals.addCancel(name, version: version, age: .zero, isLasting: false, at: step.now)
         }
-        guard let key else { return cluster.replicate(keys, as: .withdrawal, for: id, in: &step) }
+        guard let key else {
+            return acknowledge(keys, as: .withdrawal, isLasting: false, for: id, in: &step)
+        }
         guard let stored else {
             cluster.replicate(keys, as: .withdrawal, at: step.now)
             return step.respond(to: id, .notFound())
         }
+        let isLasting = leases.isPermanent(stored)
         cancelForClient(stored, in: &step)
         for name in keys { applyCancelByID(name, in: &step) }
-        cluster.replicate([key] + keys, as: .withdrawal, for: id, in: &step)
+        acknowledge([key] + keys, as: .withdrawal, isLasting: isLasting, for: id, in: &step)
     }
 
     private mutating func cancelForClient(_ slot: Slot, in step: inout Step) {

@@ -30,9 +30,7 @@ package struct Node {
     var newest = NewestInstances()
     var own: OwnInstance
     var store: StoreQueue
-    var restoration: Restoration
-    /// The inputs that have allowed probes and checks, for `startOver`.
-    var permissions: [Input] = []
+    var restoration = Restoration()
     var surveys: [Survey] = []
     var feed: EventFeed
     var consumers: ConsumerTable
@@ -76,7 +74,6 @@ package struct Node {
         watches = Watches(settings: settings, nodesAppKey: own.key.app, at: moment)
         cluster = Cluster(id: id, settings: settings, now: now)
         store = StoreQueue(settings: settings, now: now)
-        restoration = Restoration(began: moment.wall)
         feed = EventFeed(id: id, at: moment.wall)
         consumers = ConsumerTable(hashSeed: seed, at: now)
         random = SplitMix64(seed: seed)
@@ -132,16 +129,13 @@ package struct Node {
         }
         pauses.noteStep(at: now)
         if let redating = cluster.takeRedating(at: step.wall, now) { redate(redating, in: &step) }
-        if step.wall < restoration.began { restoration.noteClockSetBack(to: step.wall) }
         step.storeTime = cluster.storeTime(at: now)
     }
 
     @inline(__always)
     private mutating func finish(_ step: inout Step, reviewWork: inout Int) {
         if watches.hasHangUps { watches.forgetHungUp(&registry, in: &step) }
-        if let (cause, judge) = restoration.refusal, !isStopping {
-            startOver(for: cause, by: judge, in: &step)
-        }
+        if restoration.inquiry != nil { judgeStore(in: &step) }
         if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
         advanceCluster(in: &step)
         if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
@@ -180,22 +174,22 @@ package struct Node {
             crashes.channelClosed(channel, byClient: byClient, leases.heartbeats, at: step.now)
         case .probed(let id, let results): probed(id, results, in: &step)
         case .probesAllowed(let rule):
-            permissions.append(input)
             crashes.allow(rule)
             checks.allowProbes(rule)
         case .checked(let id, let result):
             checks.checked(id, result, leases.heartbeats, in: &step)
             carryOutCheckActions(in: &step)
         case .spareFiles(let count): checks.noteSpareFiles(count)
-        case .checksAllowed(let rule):
-            permissions.append(input)
-            checks.allowChecks(rule)
-        case .restored(let stored): restore(stored, in: &step)
+        case .checksAllowed(let rule): checks.allowChecks(rule)
+        case .storeFound(let stored): find(stored, in: &step)
+        case .restored(let stored?): load(stored, in: &step)
+        case .restored(nil): store.rewriteAll()
+        case .storeFailed: store.noteFailure()
         case .storeLost(let isLost): restoration.isStoreLost = isLost
         case .saved(let isEmpty, let pause):
             let stored = store.saved(isEmpty: isEmpty, pause: pause, at: step.now)
             cluster.acknowledgeStored(stored, isEmpty: isEmpty, in: &step)
-        case .started: start(at: step.now)
+        case .started: cluster.start(canServe: watches.readiness.hasRestoredAll, at: step.now)
         case .announced(let address, let secure): announce(address, secure: secure, in: &step)
         case .stopping:
             leave(in: &step)
@@ -214,6 +208,7 @@ package struct Node {
         settings.cluster.outboxMax = new.cluster.outboxMax
         // If the zone has changed, the new seeds wait for a restart, as the zone does.
         if new.zone == settings.zone { settings.cluster.configured = new.cluster.configured }
+        settings.cluster.hasSeedNames = new.cluster.hasSeedNames
         watches.setPollHold(new.pollHold)
         let departures = cluster.reconfigure(settings.cluster, registry, own: own.key, in: &step)
         noteMembers(after: departures, at: step.moment)
@@ -236,6 +231,7 @@ package struct Node {
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
         due = earlier(earlier(due, reviews.nextDue), earlier(bilibili.nextDue, own.nextDue))
         due = earlier(due, earlier(registry.traffic.rules.nextEnd, lostZones.nextDue))
+        due = earlier(due, restoration.inquiry?.nextLook)
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }
 

@@ -18,20 +18,21 @@ struct StoreQueue {
     private let overdueAfter: TimeSpan
     private let tombstonesMax: Int
     private var outbox = Outbox()
-    /// Drains and traffic rules go before all other keys, because an operator waits for them.
-    private var rules = Outbox()
+    /// Rules, and the writes that clients wait for. The next transaction takes all of them, so they
+    /// share one sync.
+    private var urgent = Outbox()
     /// Until when the store would like to rest.
     private var pausedUntil = Instant.min
     /// The last transaction, while the store is still writing it.
     private var underWay: [Write]?
+    /// When the store has last finished a transaction; nil while it is known to fail.
+    private var lastSaved: Instant? = .longAgo
     /// When the store is next sent the time.
     private var nextTime: Instant
     /// Whether the store has missed changes, and everything is to be written again.
     private var startsOver = false
     /// The first slot of the registry that is still to be written after a new beginning.
     private var nextSlot: Int?
-    /// Why the store's present file is to be set aside.
-    private var refusal: Transaction.Refusal?
     /// The restored instances whose rows say that they renew in time. They are overdue only because
     /// the node was away, so a row is written only if no heartbeat has come by `presumedUntil`.
     private var presumedAlive = BitSet()
@@ -46,21 +47,33 @@ struct StoreQueue {
         tombstonesMax = settings.tombstonesMax
     }
 
-    private var keyCount: Int { outbox.writeCount + rules.writeCount }
+    private var keyCount: Int { outbox.writeCount + urgent.writeCount }
     private var isDone: Bool { underWay == nil && !startsOver && keyCount == 0 && nextSlot == nil }
 
     // MARK: Queueing
 
     mutating func append(
-        _ key: InstanceKey, as priority: Outbox.Priority = .registration, waiting: [UInt64] = [],
-        since: Instant
+        _ key: InstanceKey, as priority: Outbox.Priority = .registration, since: Instant
     ) {
-        if key.isRule {
-            rules.append(key, waiting: waiting, since: since)
+        if key.isRule || urgent.holds(key) {
+            urgent.append(key, since: since)
         } else {
-            outbox.append(key, as: priority, waiting: waiting, since: since)
+            outbox.append(key, as: priority, since: since)
         }
     }
+
+    /// `waiting`: the client's number in the `AckTracker`, if it waits.
+    mutating func append(urgent keys: [InstanceKey], waiting: [UInt64] = [], since: Instant) {
+        for key in keys { urgent.append(key, waiting: waiting, since: since) }
+    }
+
+    /// What a write that should outlast a crash can expect. `lastUnstored`: when a write has last
+    /// waited in vain. Until the store finishes a transaction, no further write does so.
+    func storage(lastUnstored: Instant) -> Storage {
+        !isOn ? .needless : lastSaved ?? .min >= lastUnstored ? .awaited : .failed
+    }
+
+    mutating func noteFailure() { lastSaved = nil }
 
     /// With too many keys waiting, most are of instances that the node itself has forgotten, and it
     /// takes less to write everything anew.
@@ -82,14 +95,9 @@ struct StoreQueue {
         for key in keys { append(key, as: priority, since: since) }
     }
 
-    /// Forgets the waiting keys, because everything is written again. Operators go on waiting.
+    /// Forgets the waiting keys, because everything is written again. Clients go on waiting.
     mutating func rewriteAll() {
         (startsOver, eventCount, outbox, nextSlot) = (true, 0, Outbox(), nil)
-    }
-
-    mutating func setAside(_ refusal: Transaction.Refusal) {
-        (self.refusal, presumedAlive) = (refusal, BitSet())
-        rewriteAll()
     }
 
     /// A last transaction shows whether the store's file is still there.
@@ -145,7 +153,7 @@ struct StoreQueue {
         if isDone, self.eventCount == eventCount {
             return presumedAlive.isEmpty ? nextTime : min(nextTime, max(pausedUntil, presumedUntil))
         }
-        if isStopping || startsOver || nextSlot != nil || !rules.isEmpty { return .min }
+        if isStopping || startsOver || nextSlot != nil || !urgent.isEmpty { return .min }
         let since = isTransferring ? outbox.nextSince(of: .registration) : outbox.nextSince
         return min(pausedUntil, since?.addingSaturated(Self.delayMax) ?? .max)
     }
@@ -158,13 +166,13 @@ struct StoreQueue {
     ) {
         let (now, time, slots) = (step.now, head.time, records.registry.slots)
         var transaction = head
-        (transaction.startsOver, transaction.refusal) = (startsOver, refusal.take())
+        transaction.startsOver = startsOver
         if exchange(&startsOver, with: false) {
             nextSlot = 0
             append(contentsOf: records.stored.keysWithoutInstance, since: now)
         }
         var (size, writes, nextOverdue) = (0, [Write](), 0)
-        while size < Self.bytesMax, transaction.rows.count < Self.rowsMax,
+        while !urgent.isEmpty || size < Self.bytesMax && transaction.rows.count < Self.rowsMax,
             let write = popWrite() ?? nextInstance(of: slots, at: now)
                 ?? popOverdue(of: slots, from: &nextOverdue, at: now)
         {
@@ -188,7 +196,7 @@ struct StoreQueue {
         step.effects.append(.save(transaction))
     }
 
-    private mutating func popWrite() -> Write? { rules.popWrite() ?? outbox.popWrite() }
+    private mutating func popWrite() -> Write? { urgent.popWrite() ?? outbox.popWrite() }
 
     private mutating func nextInstance(of slots: [Registry.Entry], at now: Instant) -> Write? {
         guard let next = nextSlot else { return nil }
@@ -199,11 +207,13 @@ struct StoreQueue {
 
     /// See `Input.saved`. Returns the numbers of the clients whose writes are stored now.
     mutating func saved(isEmpty: Bool, pause: TimeSpan, at now: Instant) -> [UInt64] {
-        pausedUntil = now.addingSaturated(min(pause, Self.delayMax))
+        (pausedUntil, lastSaved) = (now.addingSaturated(min(pause, Self.delayMax)), now)
         let awaited = (underWay.take() ?? []).filter { !$0.write.waiting.isEmpty }
         if isEmpty {
             rewriteAll()
-            for (key, write) in awaited { append(key, waiting: write.waiting, since: write.since) }
+            for (key, write) in awaited {
+                append(urgent: [key], waiting: write.waiting, since: write.since)
+            }
         }
         if isDone { behindSince = nil }
         return isEmpty ? [] : awaited.flatMap(\.write.waiting)
@@ -219,7 +229,7 @@ struct StoreQueue {
     /// Whether more waits than the records transferred from a peer.
     var owesWrites: Bool {
         isOn
-            && (startsOver || nextSlot != nil || !rules.isEmpty || outbox.holds(.registration)
+            && (startsOver || nextSlot != nil || !urgent.isEmpty || outbox.holds(.registration)
                 || underWay?.contains { $0.write.priority != .repair } == true)
     }
 

@@ -22,6 +22,16 @@ extension Transaction {
         return drains + instances + removed
     }
 
+    /// The tombstone of a permanent instance and an ended traffic rule age only while the node
+    /// runs, so that a whole cluster can return after any time. Nil if the row has aged as usual.
+    func pausedAge(of row: Row, at wall: WallTime) -> TimeSpan? {
+        let length = row.record?.isLasting == true ? TimeSpan.zero : row.record?.trafficRule?.length
+        guard wall - time > Self.absenceMin, let length, let heard = row.heard,
+            wall - heard > length
+        else { return nil }
+        return max(length, time - heard)
+    }
+
     /// The record of a row, with the ages that it has at `wall`.
     func record(at index: Int, overdueAfter: TimeSpan, wall: WallTime) -> Record? {
         let (row, away) = (rows[index], wall - time)
@@ -46,7 +56,7 @@ extension Transaction {
             // The clock was set back: how old the row is cannot be known. A drain begins again.
             record.age = row.key.isDrain ? .zero : Self.awayMax
         } else if let heard = row.heard {
-            record.age = max(.zero, wall - heard)
+            record.age = pausedAge(of: row, at: wall) ?? max(.zero, wall - heard)
         } else {
             // The client had renewed within this time when the store was last sent the time.
             record.age = away.addingSaturated(overdueAfter)

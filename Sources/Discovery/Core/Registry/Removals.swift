@@ -53,7 +53,18 @@ struct Removals {
     @inline(__always)
     var nextDue: Instant? { earlier(cancels.nextDue, evictions.nextDue) }
 
-    var lastingKeys: Queue<InstanceKey> { cancels.lastingKeys }
+    /// A page of the tombstones of permanent instances, the oldest first. It has all tombstones of
+    /// its last version, so that the next page begins after that version.
+    func lasting(after version: RecordVersion, bytesMax: Int, at now: Instant) -> [Record] {
+        var (records, size) = ([Record](), 0)
+        for key in cancels.lastingKeys(after: version) {
+            guard let record = cancel(of: key, at: now) else { continue }
+            if size >= bytesMax, record.version != records.last?.version { break }
+            records.append(record)
+            size += record.sizeEstimate
+        }
+        return records
+    }
 
     func cancel(of key: InstanceKey, at now: Instant) -> Record? {
         cancels.record(of: key, .cancelled, at: now)

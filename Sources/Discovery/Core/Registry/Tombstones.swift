@@ -65,15 +65,10 @@ struct Tombstones {
     var count: Int { table.count }
     var keys: [InstanceKey] { slots.compactMap(\.key) }
 
-    /// The keys of the lasting tombstones, with the oldest of each shard first.
-    var lastingKeys: Queue<InstanceKey> {
-        var keys = Queue<InstanceKey>()
-        for case let first? in shards[(shards.count / 2)...].map(\.first) {
-            for slot in sequence(first: first, next: { self[$0].next }) {
-                if let key = self[slot].key { keys.append(key) }
-            }
-        }
-        return keys
+    /// The keys of the lasting tombstones, in the order of their versions.
+    func lastingKeys(after version: RecordVersion) -> some Sequence<InstanceKey> {
+        slots.indices.filter { slots[$0].isLasting && slots[$0].version > version }
+            .sorted { slots[$0].version < slots[$1].version }.lazy.compactMap { slots[$0].key }
     }
 
     /// The version that was deregistered or evicted; nil if there is no tombstone.

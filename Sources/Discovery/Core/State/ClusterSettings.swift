@@ -14,6 +14,8 @@ package struct ClusterSettings: Sendable, Equatable {
 
     /// Nodes of this zone and of others; this node itself may be among them.
     package var configured: [ConfiguredNode] = []
+    /// Whether a seed is a host name that may stand for further nodes.
+    package var hasSeedNames = false
     /// Nodes a cluster may have, configured and announced ones together.
     package var nodesMax = 256
 

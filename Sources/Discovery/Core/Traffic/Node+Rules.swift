@@ -29,11 +29,14 @@ extension Node {
         guard registry.traffic.rules.hasRoom(for: subject, by: nil) else {
             return .refused(.refused(.overloaded, "too many drains or traffic rules"))
         }
-        // A drain that is long over, such as a prolonged one, is no news where it ends nothing.
+        // A rule that is long over is no news where it ends nothing. Such are a prolonged drain,
+        // and an ended traffic rule that has not aged in the store of a stopped node.
         let held = registry.traffic.rules[record.key].flatMap { $0.isOn ? $0.rule : nil }
-        let isNews =
-            subject.kind != .drain || record.age < max(rule.length, OperatorRule.drainGrace / 2)
-            || held != nil
+        let isLongOver =
+            subject.kind == .drain
+            ? record.age >= max(rule.length, OperatorRule.drainGrace / 2)
+            : record.age >= rule.length && record.version <= removals.forgottenUntil
+        let isNews = !isLongOver || held != nil
         registry.traffic.rules.put(record, subject, rule, from: begin, at: step.now)
         // A repeated rule still gets its version, to beat what an unreachable peer may have.
         if isNews, held.map(rule.repeats) != true {
@@ -104,10 +107,8 @@ extension Node {
     ) {
         // Not by `merge`: the version may follow one that a wrong clock has left in the store.
         _ = mergeRule(record, rule, in: &step)
-        var report = report
-        report.isStored = store.isOn ? false : nil
-        let waiting = cluster.replicate(report, for: id, in: &step)
+        let waiting = cluster.replicate(report, storage, for: id, in: &step)
         followAction(record.key, at: step.now)
-        if store.isOn { store.append(record.key, waiting: waiting, since: step.now) }
+        if store.isOn { store.append(urgent: [record.key], waiting: waiting, since: step.now) }
     }
 }

@@ -33,8 +33,6 @@ struct RegistryViewBuilder {
 
     init(at now: Instant) { number = Int(now.nanoseconds) }
 
-    var requests: [RequestID] { (served + waiting).map(\.id) }
-
     @inline(__always)
     var isIdle: Bool { waiting.isEmpty && served.isEmpty }
 

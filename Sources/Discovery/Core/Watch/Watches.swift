@@ -94,12 +94,6 @@ struct Watches {
         stopCatalogWaiters(in: &step)
     }
 
-    /// The same for a node that takes no further step.
-    mutating func abandon(_ registry: inout Registry, with outcome: Outcome, in step: inout Step) {
-        stop(&registry, in: &step)
-        for id in viewBuilder.requests { step.respond(to: id, outcome) }
-    }
-
     // MARK: Changes of the registry
 
     /// Gives the app a new timestamp, and plans the wake-up of its waiters. `version`: that of the

@@ -270,7 +270,7 @@ private struct RenewalFilter: ResponseEncoder {
         -> ResponseHead
     {
         guard case .renewed = outcome else { return try encoder.base.encode(outcome, into: &body) }
-        return try encoder.base.encode(.done, into: &body)
+        return try encoder.base.encode(.done(), into: &body)
     }
 }
 

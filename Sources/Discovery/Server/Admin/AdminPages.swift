@@ -158,6 +158,7 @@ struct AdminPages: Sendable {
     private var whyNotReady: String? {
         metrics.queue.look { node in
             if node.isStopping { return "not ready: this node is about to stop\n" }
+            if node.isWaiting { return "not ready: \(Node.waiting)\n" }
             if node.isJoining || node.isTransferring {
                 return "not ready: this node is copying the registry from the other nodes\n"
             }

@@ -51,6 +51,9 @@ extension Configuration {
                 ClusterSettings.ConfiguredNode(address: $0.description, zone: zone.name)
             }
         }
+        node.cluster.hasSeedNames = (nodes + zones.flatMap(\.nodes)).contains {
+            $0.isName && $0 != advertise && !["localhost", identity.host].contains($0.host)
+        }
     }
 }
 

@@ -15,6 +15,12 @@ extension Gateway {
         _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) -> Admission {
+        // The node refuses operations itself, but a decoder may respond from a lookup.
+        if context.queue.isWaiting, request.listener != context.adminListener,
+            ![.exchange, .nodes, .status].contains(entry.route.kind)
+        {
+            throw Rejection(Node.waiting, refusal: .notReady)
+        }
         if try screening.holdsBack(request, Policy(of: entry.route.kind), authorizer.peers) {
             return .postponed
         }

@@ -64,7 +64,7 @@ extension Gateway {
         } catch {
             // The lease is renewed already, so the client is told that, without its instance.
             let isRenewed = if case .renewed = outcome { true } else { false }
-            finish(request, with: isRenewed ? .done : error.outcome)
+            finish(request, with: isRenewed ? .done() : error.outcome)
         }
     }
 

@@ -10,9 +10,10 @@ internal import Synchronization
 
 /// A running node, from its configuration to the end of the process.
 ///
-/// The loops start first, with the public port still closed. Then the node asks the other nodes
-/// what they hold. After that it opens the port and announces itself. After a signal it tells the
-/// other nodes that it leaves, serves for one more second, and ends.
+/// The loops start first, with the public port still closed. Then the node judges and loads its
+/// store, and asks the other nodes what they hold. After that it opens the port and announces
+/// itself. After a signal it tells the other nodes that it leaves, serves for one more second, and
+/// ends.
 struct Daemon {
     let loaded: Configuration.Loaded
     /// The path of the configuration, if it has one.
@@ -50,21 +51,27 @@ struct Daemon {
             "this build is not optimised: use it neither for benchmarks nor in production")
         #endif
         let services = try NodeServices(loaded, logger: logger)
+        try services.store.checkName(configuration.clusterName)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
         let opening = Opening()
-        let context = makeContext(services, reloader: reloader, onJoined: opening.begin)
+        let context = makeContext(services, reloader: reloader, onOpening: opening.begin)
         let group = try startLoops(services, context)
         allowProbes(ownPorts: group.ports, context)
         services.watchFiles()
-        opening.prepare { listen(group, context) }
+        opening.prepare { cause, isFirst in
+            guard openListeners(context) else { return false }
+            if cause == .waiting { tellWaiting() } else { announce(group, context) }
+            if isFirst { showLife(context) }
+            return true
+        }
         services.scheduler?.start { tellNode(.scheduled($0), context) }
-        services.store.start { tellNode($0, context) }
         services.audit.note("started", ["version": Version.number])
         if !configuration.node.cluster.configured.isEmpty {
-            let startupSync = configuration.node.cluster.joinTimeout + Daemon.opening
+            // The seeds may be asked twice: about the store, and for the registry.
+            let startupSync = 2 * configuration.node.cluster.joinTimeout + Daemon.opening
             manager.askForTime(seconds: startupSync / TimeSpan.second)
         }
-        tellNode(.started, context)
+        services.store.start { tellNode($0, context) }
 
         let signal = wait(for: signals, terminal, reloader)
 
@@ -92,7 +99,7 @@ struct Daemon {
     /// Makes the node, its queue, and the pages that show it.
     private func makeContext(
         _ services: NodeServices, reloader: SettingsReloader,
-        onJoined: @escaping @Sendable () -> Void
+        onOpening: @escaping @Sendable (Opening.Cause) -> Void
     ) -> LoopDriver.Context {
         let loops = services.loops
         let id = NodeID(UInt64.random(in: UInt64.min...UInt64.max))
@@ -107,8 +114,8 @@ struct Daemon {
             makeAttachment: { BodyCache(rowCount: $0, in: memory, lists: lists) },
             scheduleFormat: ScheduleFormat(configuration.scheduler.shape))
         let queue = NodeQueue(
-            node: node, log: NodeLog(logger: logger), memory: memory, onJoined: onJoined,
-            onSave: services.store.write)
+            node: node, log: NodeLog(logger: logger), memory: memory, store: services.store,
+            onOpening: onOpening)
         repeatEvery(milliseconds: 1_000, "lists") {
             lists.sweep(retiredBytes: queue.look { $0.retiredBytes })
         }
@@ -217,9 +224,12 @@ struct Daemon {
         }
     }
 
-    /// Opens the listeners and announces the node. Returns false if a listener cannot be opened.
-    private func listen(_ group: LoopGroup, _ context: LoopDriver.Context) -> Bool {
-        if !openListeners(context) { return false }
+    private func tellWaiting() {
+        logger.warning("the store is old, so this node waits for its seeds: see discovery status")
+        manager.tellWaiting()
+    }
+
+    private func announce(_ group: LoopGroup, _ context: LoopDriver.Context) {
         var listen = configuration.listen
         if let position = configuration.plainListener { listen.port = group.ports[position] }
         var advertise = configuration.advertise
@@ -242,8 +252,6 @@ struct Daemon {
                 "engine": "\(configuration.engine.rawValue)",
             ])
         manager.tellReady()
-        showLife(context)
-        return true
     }
 
     /// The ports of single protocols are the last ones.
@@ -323,29 +331,3 @@ struct Daemon {
 
 /// The node has stopped, and its store lacks writes. The log says how many.
 package struct WritesNotStored: Error {}
-
-/// Opens the node's listeners as soon as the node has joined, unless it is stopped before.
-private final class Opening: Sendable {
-    private let queue = DispatchQueue(label: "discovery.opening")
-    private let action = CallbackSlot<@Sendable () -> Bool>()
-    private static let pause = DispatchTimeInterval.seconds(1)
-
-    /// Sets what `begin` does, again and again until it returns true. Call this before the node
-    /// starts to join.
-    func prepare(_ action: @escaping @Sendable () -> Bool) { self.action.function = action }
-
-    /// Does not wait for the action. This is called on the node's queue, and the action needs that
-    /// queue and every loop.
-    @Sendable func begin() {
-        queue.async { [self] in
-            guard let action = action.function, !action() else { return }
-            queue.asyncAfter(deadline: .now() + Opening.pause) { [self] in begin() }
-        }
-    }
-
-    /// No listener is opened after this returns.
-    func cancel() {
-        action.function = nil
-        queue.sync {}
-    }
-}

@@ -29,6 +29,9 @@ struct ServiceManager: Sendable {
     /// The node serves requests.
     func tellReady() { send("READY=1\nSTATUS=serving") }
 
+    /// The wait has no limit, so it must not count as a start that hangs.
+    func tellWaiting() { send("READY=1\nSTATUS=waiting for its seeds, because its store is old") }
+
     func tellStopping() { send("STOPPING=1\nSTATUS=stopping") }
 
     /// A signal has no result, so the unit's `ExecReload` waits for this link. A link appears

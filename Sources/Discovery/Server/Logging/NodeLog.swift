@@ -124,13 +124,6 @@ struct NodeLog: Sendable {
                 metadata: [
                     "instances": "\(instances)", "away_seconds": "\(away / TimeSpan.second)",
                 ])
-        case .restoredUnconfirmed(let fault):
-            logger.warning(
-                "no peer responds, so this node has loaded a store that may be \(fault.rawValue)")
-        case .startingOver(let refusal):
-            logger.warning(
-                "this node starts over, because the store of its records is \(refusal.rawValue)"
-            )
         case .startupProtectionEnded:
             logger.notice("startup protection is over: this node answers reads now")
         case .limitReached(let sentence):

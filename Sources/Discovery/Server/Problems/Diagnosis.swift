@@ -10,6 +10,7 @@ struct ProcessFacts: Sendable {
     var isStoreHung = false
     var isDiskFull = false
     var isStoreLost = false
+    var hasRefusedStore = false
     var isAuditFailing = false
     var startObstacle: StartCheck.Obstacle?
     /// The settings whose files have changed, but cannot be used.
@@ -58,6 +59,15 @@ struct Diagnosis {
     // MARK: The cluster
 
     private var readiness: [Problem] {
+        if let seeds = node.awaitedSeeds {
+            let awaited = seeds.isEmpty ? "its seeds" : seeds.joined(separator: ", ")
+            return [
+                Problem(
+                    .storeWaiting, own, .critical, blocksRestart: true,
+                    "\(own) has an old store, and waits for \(awaited)",
+                    remedy: "start these seeds, or reload the node without them")
+            ]
+        }
         let report = node.report
         let cause: String
         if report.isStopping {
@@ -192,6 +202,9 @@ struct Diagnosis {
             (cause, remedy) = ("cannot write its store in time", "check whether its disk hangs")
         } else if process.isDiskFull {
             (cause, remedy) = ("has no room for its store to grow", "free some space on its disk")
+        } else if process.now.monotonic < node.lastUnstoredWrite + TimeSpan.minute {
+            let cause = "\(own) has acknowledged a write that its disk had not taken within 2 s"
+            return [Problem(.storeSlow, own, .warning, cause, remedy: "check the disk's load")]
         } else {
             return []
         }
@@ -209,7 +222,12 @@ struct Diagnosis {
             remedy: "its log says what to do")
         let audit = Problem(
             .auditFailing, own, .critical, "\(own) cannot write audit.file", remedy: Self.seeLog)
-        return (process.isStoreLost ? [store] : []) + (process.isAuditFailing ? [audit] : [])
+        let refused = Problem(
+            .storeSetAside, own, .warning,
+            "\(own) has set an outdated store aside, which may hold the only copy of a write",
+            remedy: "delete registry.outdated.db in its store.folder, or restore that file")
+        return (process.isStoreLost ? [store] : []) + (process.hasRefusedStore ? [refused] : [])
+            + (process.isAuditFailing ? [audit] : [])
     }
 
     private var files: [Problem] {

@@ -79,6 +79,7 @@ final class ProblemList: Sendable {
         )
         facts.isDiskFull = services.store.isDiskFull
         facts.isStoreLost = services.store.isLost
+        facts.hasRefusedStore = services.store.hasRefusedFile
         facts.isAuditFailing = services.audit.isFailing
         facts.startObstacle = start.flatMap { $0.status }
         if rights.hasProblem { facts.ignoredFiles.append(StartCheck.acls) }

@@ -2,6 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import Dispatch
+internal import Synchronization
 
 /// Owns the `Node`, which is used on one serial queue and nowhere else.
 ///
@@ -16,10 +17,10 @@ actor NodeQueue {
 
     private var node: Node
     private let log: NodeLog
-    /// Called on this queue when the node has joined and may listen; again if it starts over.
-    private let onJoined: @Sendable () -> Void
-    /// Called on this queue with what is to be written to the store.
-    private let onSave: @Sendable (Transaction) -> Void
+    /// Called on this queue when the node's port is to be opened.
+    private let onOpening: @Sendable (Opening.Cause) -> Void
+    private let store: StoreWriter
+    private let waiting = Atomic(false)
     /// Empty between turns. Kept to reuse its memory.
     private var effects: [Effect] = []
     private let memory: MemoryBudget
@@ -33,16 +34,18 @@ actor NodeQueue {
 
     init(
         node: consuming Node, log: NodeLog, memory: MemoryBudget,
-        onJoined: @escaping @Sendable () -> Void,
-        onSave: @escaping @Sendable (Transaction) -> Void
+        store: StoreWriter, onOpening: @escaping @Sendable (Opening.Cause) -> Void
     ) {
         self.memory = memory
         executor = QueueExecutor(label: "discovery.node")
         self.node = node
         self.log = log
-        self.onJoined = onJoined
-        self.onSave = onSave
+        self.store = store
+        self.onOpening = onOpening
     }
+
+    /// From `Effect.waiting` until `Effect.joined`.
+    nonisolated var isWaiting: Bool { waiting.load(ordering: .relaxed) }
 
     /// Applies a loop's turn, leaves the outcomes in it and returns the node's next deadline.
     /// Callable from any thread, but not on the node's queue.
@@ -83,14 +86,21 @@ actor NodeQueue {
             case .call(let call): turn.errands.calls.append(call)
             case .probe(let probe): turn.errands.probes.append(probe)
             case .check(let run): turn.errands.checks.append(run)
-            case .joined: onJoined()
-            case .save(let transaction): onSave(transaction)
+            case .waiting: open(as: .waiting)
+            case .joined: open(as: .joined)
+            case .judged(let verdict): store.follow(verdict)
+            case .save(let transaction): store.write(transaction)
             case .note(let note): log.tell(note)
             }
         }
         effects.removeAll(keepingCapacity: true)
         balanceMemory(at: now.monotonic)
         return node.nextDeadline
+    }
+
+    private func open(as cause: Opening.Cause) {
+        waiting.store(cause == .waiting, ordering: .relaxed)
+        onOpening(cause)
     }
 
     private func balanceMemory(at now: Instant) {

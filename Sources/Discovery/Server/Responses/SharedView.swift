@@ -17,8 +17,8 @@ enum SharedView {
     /// Takes the view out of the outcome, which is then of no use without `outcome(from:)`.
     init?(takingFrom outcome: inout Outcome) {
         switch outcome {
-        case .everything(let view): (self, outcome) = (.registry(view), .done)
-        case .catalog(let view): (self, outcome) = (.catalog(view), .done)
+        case .everything(let view): (self, outcome) = (.registry(view), .done())
+        case .catalog(let view): (self, outcome) = (.catalog(view), .done())
         case .inspection(let inspection, let view?):
             (self, outcome) = (.env(view), .inspection(inspection, nil))
         case .consumers(let report, let view):

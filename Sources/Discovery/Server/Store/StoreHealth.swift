@@ -6,12 +6,13 @@ internal import Synchronization
 
 /// Logs and counts what happens to the store. Callable from any thread.
 final class StoreHealth: Sendable {
-    private let folder: String
+    let folder: String
     private let logger: Logger
     private let failures = Atomic<UInt64>(0)
     private let hasFailed = Atomic(false)
     private let lacksSpace = Atomic(false)
     private let hasMarker = Atomic(false)
+    private let hasRefused = Atomic(false)
     let write = HangWatch()
 
     private static let freeBytesMin = 1_048_576.0
@@ -23,6 +24,7 @@ final class StoreHealth: Sendable {
 
     var isHung: Bool { write.isHung }
     var isDiskFull: Bool { lacksSpace.load(ordering: .relaxed) }
+    var hasRefusedFile: Bool { hasRefused.load(ordering: .relaxed) }
 
     /// Whether the store had a `LossMarker` when it was last looked at.
     var isLost: Bool { hasMarker.load(ordering: .relaxed) }
@@ -33,9 +35,10 @@ final class StoreHealth: Sendable {
         return hasMarker.exchange(exists, ordering: .relaxed) != exists
     }
 
-    /// SQLite reuses the space of its log, so writes can succeed on a full disk for a long time.
     /// Blocks while the disk hangs.
-    func measureDisk() {
+    func inspectFolder() {
+        hasRefused.store(RefusedFiles.exist(in: folder), ordering: .relaxed)
+        // SQLite reuses the space of its log, so writes can succeed on a full disk for a long time.
         var disk = statvfs()
         // Some file systems report no size at all.
         let hasSize = unsafe statvfs(folder, &disk) == 0 && disk.f_blocks > 0

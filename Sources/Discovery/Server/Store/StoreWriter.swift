@@ -6,14 +6,25 @@ internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization
 
-/// Writes the transactions of a node to its store, one after the other, on a queue of its own. No
-/// request but an operator's waits for the disk. Does nothing without a folder.
+/// Hands a node its store, and writes the node's transactions one after the other, on a queue of
+/// its own.
 final class StoreWriter: Sendable {
+    /// After a failure the way begins anew, because the verdict may be another by the next attempt.
+    private enum Stage: Equatable {
+        case unread
+        /// The node has been told of the store, and may be asking its seeds.
+        case found
+        case judged(StoreVerdict)
+        /// The node has been given what the store holds.
+        case loaded
+    }
+
     private struct State {
         /// Nil without a folder, and after `close`.
         var store: Store?
-        /// Whether the node has been given what the store holds.
-        var isLoaded = false
+        var stage = Stage.unread
+        /// Whether the node has been told to start.
+        var hasStarted = false
         /// The transaction that is still to be written.
         var pending: Transaction?
     }
@@ -55,21 +66,43 @@ final class StoreWriter: Sendable {
     /// Whether the store lacks records that it once had.
     var isLost: Bool { health.isLost }
 
-    /// Whether the node may lack records that its store holds or has held. Waits for a write.
-    var mayWithholdRecords: Bool { isLost || state.withLock { $0.store != nil && !$0.isLoaded } }
+    var hasRefusedFile: Bool { health.hasRefusedFile }
 
-    /// Hands the node what the store holds, and later says when a transaction is written. `tell` is
-    /// called on one thread at a time, and has had the store's records when this returns.
+    /// Whether the node may lack records that its store holds or has held. Waits for a write.
+    var mayWithholdRecords: Bool {
+        isLost || state.withLock { $0.store != nil && $0.stage != .loaded }
+    }
+
+    /// Throws if the store is of another cluster. `start` reports a store that cannot be read.
+    func checkName(_ name: String) throws(ForeignStore) {
+        let head = state.withLock { state -> Transaction? in
+            do { return try state.store?.head() } catch { return nil }
+        }
+        guard let head,
+            case .foreign(let other) = StoreVerdict(
+                on: head, clusterName: name, now: Clocks.now.wall, StoreVerdict.Hearing())
+        else { return }
+        throw ForeignStore(folder: health.folder, name: other, ownName: name)
+    }
+
+    /// Has the node judge the store, hands it what the store holds, and tells it to start. Later
+    /// says when a transaction is written. `tell` is called on one thread at a time.
     func start(tell: @escaping @Sendable (Input) -> Void) {
-        guard isOpen else { return }
+        guard isOpen else { return tell(.started) }
         self.tell.function = tell
-        health.measureDisk()
+        health.inspectFolder()
         repeatEvery(milliseconds: 5_000, "disk") { [weak self] in
-            self?.health.measureDisk()
+            self?.health.inspectFolder()
             self?.queue.async { [weak self] in self?.lookForMarker() }
         }
-        do { try load(inParts: true) } catch { health.cannotStart(error) }
-        lookForMarker()
+        queue.async { [self] in startNode() }
+    }
+
+    func follow(_ verdict: StoreVerdict) {
+        queue.async { [self] in
+            state.withLock { $0.stage = .judged(verdict) }
+            if state.withLock({ $0.hasStarted }) { attempt() } else { startNode() }
+        }
     }
 
     func write(_ transaction: Transaction) {
@@ -98,33 +131,65 @@ final class StoreWriter: Sendable {
 
     private func lookForMarker() { if health.lookForMarker() { say(.storeLost(health.isLost)) } }
 
-    /// Only the first attempt is `inParts`, so that the parts of failed attempts do not add up.
-    private func load(inParts: Bool) throws(StoreError) {
+    private func startNode() {
+        if isStopping.load(ordering: .relaxed) { return }
+        do {
+            guard try advance(inParts: true) else { return }
+        } catch {
+            health.cannotStart(error)
+            say(.storeFailed)
+        }
+        state.withLock { $0.hasStarted = true }
+        lookForMarker()
+        say(.started)
+    }
+
+    /// Returns whether the store is loaded. If not, `follow` comes next. Only the first attempt is
+    /// `inParts`, so that the parts of failed attempts do not add up.
+    private func advance(inParts: Bool) throws(StoreError) -> Bool {
         let input = try state.withLock { state throws(StoreError) -> Input? in
-            guard !state.isLoaded, let store = state.store else { return nil }
-            // The node merges one part while the next ones are read.
-            let merging = DispatchQueue(label: "discovery.restore")
-            let room = DispatchSemaphore(value: StoreWriter.partsWaitingMax)
-            defer { merging.sync {} }
-            let takePart = { (part: Transaction) in
-                room.wait()
-                merging.async { [self] in
-                    say(.restored(part))
-                    room.signal()
-                }
+            guard let store = state.store, state.stage != .loaded, state.stage != .found else {
+                return nil
             }
-            let stored = try store.load(takePart: inParts ? takePart : nil)
-            state.isLoaded = true
+            let stage = exchange(&state.stage, with: .unread)
+            if stage == .unread, let head = try store.head() {
+                state.stage = .found
+                return .storeFound(head)
+            }
+            if case .judged(let verdict) = stage, let cause = verdict.refusal {
+                try store.refuse(because: cause)
+                health.inspectFolder()
+            }
+            let stored = try load(store, inParts: inParts)
+            state.stage = .loaded
             return .restored(stored)
         }
+        // The node asks for all tombstones if it knows of a loss when it gets the last part.
+        if input != nil { lookForMarker() }
         if let input { say(input) }
+        return state.withLock { $0.stage == .loaded }
+    }
+
+    /// The node merges one part while the next ones are read. Returns the last part.
+    private func load(_ store: Store, inParts: Bool) throws(StoreError) -> Transaction? {
+        let merging = DispatchQueue(label: "discovery.restore")
+        let room = DispatchSemaphore(value: StoreWriter.partsWaitingMax)
+        defer { merging.sync {} }
+        let takePart = { [self] (part: Transaction) in
+            room.wait()
+            merging.async { [self] in
+                say(.restored(part))
+                room.signal()
+            }
+        }
+        return try store.load(takePart: inParts ? takePart : nil)
     }
 
     private func attempt() {
         health.write.begin()
         defer { health.write.end() }
         do throws(StoreError) {
-            try load(inParts: false)
+            guard state.withLock({ $0.hasStarted }), try advance(inParts: false) else { return }
             let mayMark = state.withLock { $0.pending?.startsOver == true }
             let start = ProcessorUse.now
             let written = try state.withLock { state throws(StoreError) -> Store.Written? in
@@ -141,12 +206,24 @@ final class StoreWriter: Sendable {
             say(.saved(isEmpty: written == .emptied, pause: TimeSpan(nanoseconds: pause)))
         } catch {
             health.failed(error)
+            say(.storeFailed)
             if isStopping.load(ordering: .relaxed) { return }
             queue.asyncAfter(deadline: .now() + StoreWriter.retryPause) { [self] in attempt() }
         }
     }
 
     private func say(_ input: Input) { tell.function?(input) }
+}
+
+extension StoreVerdict {
+    /// Nil if the store is to be loaded.
+    fileprivate var refusal: String? {
+        switch self {
+        case .load: nil
+        case .wait, .outdated: "it may be older than a removal that the other nodes have forgotten"
+        case .foreign: "it belongs to a cluster with another cluster.name"
+        }
+    }
 }
 
 /// How much time has passed, and for how much of it this thread and the others have run.

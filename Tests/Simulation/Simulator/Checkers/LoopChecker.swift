@@ -44,8 +44,6 @@ final class LoopChecker: Checker {
     /// Failed calls. After each of them something may be sent again.
     private var failures: [Road: Int] = [:]
     private var asked: [Lane: Int] = [:]
-    /// The processes that have asked for the lasting tombstones, by host and incarnation.
-    private var copies: [Road: Set<[Int]>] = [:]
     private var sent: [Lane: Int] = [:]
     /// Like `sent`, but counted only once all nodes agree and little is written. Finds nodes that
     /// tell each other the same again and again, each time with a reason.
@@ -112,9 +110,6 @@ final class LoopChecker: Checker {
                 ask(changes.key(of: changes.renewals[Int(index)]))
             }
             for record in reply.newer { learn(record) }
-            if reply.lacksRemovals {
-                copies[road, default: []].insert([target.index, target.incarnation])
-            }
         case (_, .exchanged(.entries(let differences))):
             for key in differences.wanted { ask(key) }
             for record in differences.records { ask(record.key) }
@@ -154,17 +149,11 @@ final class LoopChecker: Checker {
             let allowed =
                 (written[holder] ?? 0) + (passedOn ?? 0)
                 + (failures[road] ?? 0) + (asked[lane] ?? 0) + (contacts[lane]?.count ?? 1) - 1
-            let forCopies = isLastingTombstone(key, in: call.request) ? copies[road]?.count : nil
-            if let count = sent[lane], count > allowed + (forCopies ?? 0) {
+            if let count = sent[lane], count > allowed {
                 return what + "for the \(count). time, with reasons for \(allowed)"
             }
         }
         return nil
-    }
-
-    private func isLastingTombstone(_ key: InstanceKey, in request: NodeRequest) -> Bool {
-        guard case .exchange(.changes(let changes)) = request else { return false }
-        return changes.records.contains { $0.isLasting && $0.key == key }
     }
 
     /// Whether nodes disagree about an instance for good reason. One node has evicted it and

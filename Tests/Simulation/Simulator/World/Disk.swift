@@ -7,6 +7,8 @@ struct Disk {
     private(set) var rows: [InstanceKey: Transaction.Row] = [:]
     /// Whether the next transaction finds the store deleted.
     var isDoomed = false
+    /// See `Input.storeLost`.
+    var isLost = false
 
     /// Returns false if the store is empty instead.
     @discardableResult
@@ -16,6 +18,7 @@ struct Disk {
             return false
         }
         (time, label) = (transaction.time, transaction.label)
+        if transaction.isCaughtUp { isLost = false }
         if transaction.startsOver { rows = [:] }
         for row in transaction.rows { rows[row.key] = row.record == nil ? nil : row }
         return true

@@ -74,7 +74,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case correctedClock = "corrected-clock"
     /// The slow links carry only some hundred bytes a second for a while, and are overloaded.
     case thinLinks = "thin-links"
-    /// The stores have a `Past`: full tables of tombstones, and one store that must stay out.
+    /// The stores have a `Backstory`: full tables of tombstones, and one store that must stay out.
     case oldStores = "old-stores"
     /// The store of a running node is deleted.
     case lostStores = "lost-stores"
@@ -87,10 +87,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case farClients = "far-clients"
     /// The host with the store that must stay out starts behind a firewall, which opens later.
     case closedFirewall = "closed-firewall"
-    /// The whole cluster returns from the disks of its `Past`, in a partition.
+    /// The whole cluster returns from the disks of its `Backstory`, in a partition.
     case longOutage = "long-outage"
-    /// The nodes of the second zone are cut off from the first zone in turn.
-    case relayChanges = "relay-changes"
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -103,7 +101,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// The kinds whose plan is drawn once, and that come with another kind or with a past.
     static let once: Set<FaultKind> = [
         .outages, .brokenNode, .correctedClock, .thinLinks, .successors, .farClients,
-        .closedFirewall, .longOutage, .relayChanges,
+        .closedFirewall, .longOutage,
     ]
 
     /// Kinds that are drawn together, each with the same chance. The others have a stream of their
@@ -150,6 +148,8 @@ enum Fault {
     case damage(Int, Defect)
     case slow(Int, delay: TimeSpan)
     case stepWall(Int, by: TimeSpan)
+    /// The host's clock has been wrong since its boot.
+    case correctBootClock(Int)
     /// The host gets this revision of the operator's file for an application.
     case schedule(Int, app: Int, revision: Int)
     /// An operator drains the instance of a provider, or puts it back (nil), by asking this host.

@@ -76,15 +76,6 @@ struct FaultPlan {
             add(end / 4, .cutZone(from: 1, to: 0, isCut: true))
         case .closedFirewall: closeFirewall(until: from, &random)
         case .longOutage: split(.zero, from, &random)
-        case .relayChanges:
-            let far = hosts.filter { $0.zone == 1 }
-            let turn = random.number(4...8) * TimeSpan.second
-            for number in 1..<max(1, Int(end / turn)) where !far.isEmpty {
-                for near in hosts where near.zone == 0 {
-                    let cutOff = far[number % far.count].index
-                    cut(near.index, cutOff, number * turn, (number + 1) * turn, isBoth: true)
-                }
-            }
         case .lostStores: add(from, .loseStore(host))
         case .brokenNode:
             for (time, fault) in Self.drawDefect(of: host, until: end, &random) { add(time, fault) }

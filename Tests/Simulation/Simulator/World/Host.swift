@@ -23,8 +23,12 @@ final class Host {
     var isListening = false
     /// Whether the process ends as soon as it has nothing left to send.
     var isStopping = false
-    /// Whether the node has refused its records, and has yet to join again. Its port stays open.
-    var isStartingOver = false
+    /// Whether the port is open although the node has not joined; see `Effect.waiting`.
+    var isWaiting = false
+    /// What the node has decided on its store in the present step.
+    var verdict: StoreVerdict?
+    /// By how much the clock is wrong until the node has judged its store, or a little before.
+    var bootError = TimeSpan.zero
     var isPaused = false
     /// When the process last went on after a pause.
     var resumed = TimeSpan.min / 2
@@ -73,7 +77,7 @@ final class Host {
 
     /// Whether a client that asks now is answered.
     var isServing: Bool {
-        isRunning && isListening && !isPaused && !isHalfOpen && !isStopping && !isStartingOver
+        isRunning && isListening && !isPaused && !isHalfOpen && !isStopping
     }
 
     static func zoneName(_ zone: Int) -> String { "z\(zone)" }

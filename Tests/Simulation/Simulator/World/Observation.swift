@@ -6,6 +6,8 @@ enum Observation {
     /// A process of this project has started on the host, or has ended.
     case started(Host)
     case stopped(Host)
+    /// The node has judged its store, which is still on the disk.
+    indirect case judged(Host, StoreVerdict)
     /// A request has come to a node of this project, but the node has not seen it yet.
     indirect case received(Host, RequestID, PendingRequest)
     indirect case answered(Host, RequestID, PendingRequest, Outcome)

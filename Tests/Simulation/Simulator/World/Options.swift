@@ -124,10 +124,7 @@ package struct Options: Sendable {
             if faults.contains(.correctedClock) { return }
             if faults.contains(.oldStores) {
                 if disks.chance(600) { faults.insert(.closedFirewall) }
-                if nodes.dropFirst().first ?? 0 > 1, disks.chance(500) {
-                    faults.insert(.relayChanges)
-                }
-            } else if disks.chance(150) {
+            } else if disks.chance(200) {
                 faults.insert(.longOutage)
             }
         }
@@ -135,7 +132,7 @@ package struct Options: Sendable {
 
     /// Beside these, a node may rightly fail to learn its peers' history, or to refill its store.
     private static let hidingStores: Set<FaultKind> = [
-        .releases, .garbage, .tightLimits, .brokenNode, .bilibiliNodes,
+        .garbage, .tightLimits, .brokenNode, .bilibiliNodes,
     ]
 
     /// A backlog needs many busy providers, and a horizon needs time for leases to end. Half of
@@ -269,13 +266,12 @@ package struct Options: Sendable {
         case .correctedClock: addCorrectedClock()
         case .slowLinks: faults.remove(.bilibiliNodes)
         case .lostStores: faults = faults.subtracting(Self.hidingStores).union([.stores])
-        case .oldStores, .closedFirewall, .relayChanges:
+        case .oldStores, .closedFirewall:
             faults = faults.subtracting(Self.hidingStores).union([.stores, .oldStores])
             faults.remove(.longOutage)
-            if kind == .relayChanges, nodes.dropFirst().first ?? 0 < 2 { nodes = [1, 3] }
         case .longOutage:
             faults = faults.subtracting(Self.hidingStores).union([.stores])
-            faults.subtract([.oldStores, .closedFirewall, .relayChanges])
+            faults.subtract([.oldStores, .closedFirewall])
         case .thinLinks:
             if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
             addThinLinks(&random)

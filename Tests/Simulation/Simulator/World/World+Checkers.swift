@@ -6,9 +6,7 @@ extension World {
             + guarantees(options)
             + (options.faults.contains(.thinLinks) ? [BatchChecker(), PacingChecker()] : [])
             + (options.faults.contains(.mirrors) ? [CopyChecker()] : [])
-            + (options.faults.contains(.relayChanges) && options.hasPlainLinks
-                ? [TombstoneChecker()] : [])
-            + (options.faults.contains(.stores) ? [StoreChecker()] : [])
+            + (options.faults.contains(.stores) ? [StoreChecker(), DurabilityChecker()] : [])
             + (options.faults.contains(.traffic) ? [TrafficChecker(), ShapingChecker()] : [])
             + (options.faults.isDisjoint(with: OvertakingChecker.unjudged)
                 ? [OvertakingChecker()] : [])

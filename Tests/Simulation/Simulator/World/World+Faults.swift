@@ -5,7 +5,7 @@ extension World {
         // All faults have ended. Of what was planned for later, only these still happen.
         if phase != .faults {
             switch fault {
-            case .start, .pause(_, isPaused: false), .act, .stepWall: break
+            case .start, .pause(_, isPaused: false), .act, .stepWall, .correctBootClock: break
             default: return
             }
         }
@@ -49,6 +49,7 @@ extension World {
         case .stepWall(let host, let step):
             trace.add(now, hosts[host].name, "clock", "steps by \(Trace.text(step)) s")
             hosts[host].clock.wallOffset += step
+        case .correctBootClock(let host): correctBootClock(of: hosts[host])
         case .schedule(let host, let app, let revision):
             rollOut(revision, of: app, to: hosts[host])
         case .drain(let host, let provider, let length):

@@ -15,10 +15,9 @@ extension World {
         host.calledOff = []
         lastChange = now
         trace.add(now, host.name, "start", "for the \(host.incarnation). time")
+        setBootClock(of: host)
         let moment = host.clock.moment(at: now)
-        let isFew = options.faults.contains(.fewSeeds)
-        let known = isFew ? hosts.filter { $0.index == 0 || $0 === host } : hosts
-        let seeds = known.map {
+        let seeds = seeds(of: host).map {
             ClusterSettings.ConfiguredNode(address: $0.address, zone: $0.zoneName)
         }
         if host.isBilibili {
@@ -45,15 +44,19 @@ extension World {
                     Scheduled(
                         app: Names.app(app), schedule: Names.schedule(revision: revision))
                 }))
-        if options.faults.contains(.stores) {
-            batch.inputs.append(.restored(host.disk.stored))
-        }
         if hasPorts {
             batch.inputs.append(.probesAllowed { _ in .always })
         }
         if hasChecks || hasPorts { batch.inputs.insert(.checksAllowed { _, _ in nil }, at: 0) }
-        batch.inputs.append(.started)
+        batch.inputs += firstInputs(of: host)
         step(host, batch)
+    }
+
+    /// In half of the worlds with few seeds, the first host does not even name itself.
+    func seeds(of host: Host) -> [Host] {
+        guard options.faults.contains(.fewSeeds) else { return hosts }
+        if host.index == 0, options.seed.isMultiple(of: 2) { return [] }
+        return hosts.filter { $0.index == 0 || $0 === host }
     }
 
     private func settings(_ host: Host, _ seeds: [ClusterSettings.ConfiguredNode]) -> NodeSettings {
@@ -67,12 +70,14 @@ extension World {
         settings.startupProtection = options.startupProtection
         // Every fetch makes a new view.
         settings.fetchAge = -TimeSpan.nanosecond
-        settings.hasStore = options.faults.contains(.stores)
+        settings.hasStore = hasStore(host)
         settings.addressesOverlap = options.seed.isMultiple(of: 2)
         settings.cluster.configured = seeds
         settings.cluster.buckets = World.bucketCount
         if !options.faults.isDisjoint(with: [.oldStores, .longOutage]) {
-            (settings.clusterName, settings.tombstonesMax) = (Past.clusterName, Past.tombstonesMax)
+            (settings.clusterName, settings.tombstonesMax) = (
+                Backstory.clusterName, Backstory.tombstonesMax
+            )
         }
         // Small budgets spread the reviews of a small world over many steps.
         if options.seed.isMultiple(of: 3) { settings.reviewsPerStepMax = 1 }
@@ -108,7 +113,7 @@ extension World {
         if host.isPaused {
             return host.inbox.append(.listened(host: host.index, incarnation: incarnation))
         }
-        (host.isListening, host.isStartingOver) = (true, false)
+        host.isListening = true
         trace.add(now, host.name, "listens", "")
         see(.rewired)
         var batch = Batch()
@@ -123,7 +128,8 @@ extension World {
         trace.add(now, host.name, "ended", "")
         let isOwn = host.own != nil
         host.process = .none
-        host.isListening = false
+        correctBootClock(of: host)
+        (host.isListening, host.isWaiting) = (false, false)
         host.isStopping = false
         host.isPaused = false
         host.inbox = []

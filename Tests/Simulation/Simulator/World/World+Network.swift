@@ -34,7 +34,9 @@ extension World {
 
     func arrived(_ host: Host, _ message: Message) {
         if host.isPaused { return host.inbox.append(.arrived(host: host.index, message)) }
-        guard host.isRunning, host.isListening else { return refuse(message, at: host) }
+        guard host.isRunning, host.isListening || host.isWaiting else {
+            return refuse(message, at: host)
+        }
         if host.isHalfOpen || isCalledOff(message) { return }
         trace.fold(UInt64(host.index))
         switch host.process {

@@ -21,6 +21,7 @@ extension World {
         seeStep(.stepped(host))
         schedule(host)
         if host.isStopping, own.isFlushed { end(host) }
+        if let verdict = host.verdict.take() { follow(verdict, at: host) }
     }
 
     func ticked(_ host: Host) {
@@ -70,9 +71,12 @@ extension World {
         case .probe(let probe): carryOut(probe, from: host)
         case .check(let run): carryOut(run, from: host)
         case .joined:
+            host.isWaiting = false
             queue.push(
                 .listened(host: host.index, incarnation: host.incarnation),
                 at: now + TimeSpan.millisecond)
+        case .waiting: host.isWaiting = true
+        case .judged(let verdict): host.verdict = verdict
         case .save(let transaction):
             host.isStoreEmptied = !host.disk.write(transaction)
             let done = host.defect == .hungDisk ? options.seconds * TimeSpan.second : now
@@ -120,7 +124,7 @@ extension World {
             return host.inbox.append(.saved(host: host.index, incarnation: incarnation))
         }
         var batch = Batch()
-        batch.inputs.append(.saved(isEmpty: host.isStoreEmptied))
+        batch.inputs += [.storeLost(host.disk.isLost), .saved(isEmpty: host.isStoreEmptied)]
         step(host, batch)
     }
 
@@ -135,10 +139,6 @@ extension World {
         if text.isChange { lastChange = now }
         switch note {
         case .survivedCancel(let instance), .reinstated(let instance): renumbered(instance, host)
-        case .startingOver:
-            (host.isStartingOver, lastChange) = (true, now)
-            see(.stopped(host))
-            see(.started(host))
         default: break
         }
         see(.noted(host, note))

@@ -215,11 +215,12 @@ package final class World {
             let latest = isLate ? options.seconds * TimeSpan.second : TimeSpan.second
             var start = random.time(.zero...latest)
             if options.faults.contains(.oldStores) {
-                host.disk = Past.disk(of: host, among: hosts.count, options)
-                if Past.holdsGhost(host, among: hosts.count), !isLate { start = 8 * start }
+                host.disk = Backstory.disk(of: host, among: hosts.count, options)
+                if Backstory.holdsGhost(host, among: hosts.count), !isLate { start = 8 * start }
             }
             if options.faults.contains(.longOutage) {
-                host.disk = Past.diskAfterOutage(of: host, options)
+                if !isLate { start = 15 * start }
+                host.disk = Backstory.diskAfterOutage(of: host, among: hosts.count, options)
             }
             queue.push(.fault(.start(host.index)), at: start)
         }

@@ -20,7 +20,8 @@ import Testing
         """
 
     @Test func `register, cancel and set answer without data`() {
-        #expect(answerText(.done) == #"{"code":0,"message":"0","ttl":1}"#)
+        #expect(answerText(.done()) == #"{"code":0,"message":"0","ttl":1}"#)
+        #expect(answerText(.done(isStored: false)).hasSuffix(#""ttl":1,"data":{"stored":false}}"#))
     }
 
     @Test func `a renew answers with the whole instance`() throws {
@@ -160,7 +161,7 @@ import Testing
         let app = try appKey("dev", "zz")
         let outcomes: [Outcome] =
             [
-                .done, .renewed(instance, renewed: 1), .senderIsOlder(instance, renewed: 1),
+                .done(), .renewed(instance, renewed: 1), .senderIsOlder(instance, renewed: 1),
                 .senderIsNewer(instance, renewed: 1), .notFound(), .notFound(hasSiblings: true),
                 .apps([view]), .apps([], missing: [MissingApp(app)]),
                 .apps([], missing: [MissingApp(app, latestElsewhere: 1)]),

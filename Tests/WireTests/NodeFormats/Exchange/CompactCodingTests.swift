@@ -39,17 +39,18 @@ struct CompactCodingTests {
         #expect(throws: Rejection.self) { try ExchangeReader.exchange(written.span) }
     }
 
-    private static var lineage: Lineage {
-        var lineage = Lineage()
-        (lineage.forgottenUntil, lineage.formerName) = (RecordVersion(7), "shop")
-        lineage.lacksHistory = true
-        lineage.unconfirmed = UnconfirmedStore(since: WallTime(5), knownUntil: RecordVersion(4))
-        return lineage
+    private static let past = Past(forgottenUntil: RecordVersion(7), hasHistory: true)
+
+    @Test func `a page of tombstones has the responder's past`() throws {
+        var (page, written) = (Differences(), [UInt8]())
+        page.past = Self.past
+        ExchangeWriter.append(ExchangeReply.entries(page), to: &written)
+        #expect(try ExchangeReader.reply(written.span) == .entries(page))
     }
 
-    @Test func `the requests that move records carry the sender's lineage`() throws {
-        var (changes, entries) = (Changes(isSameZone: true), Entries(buckets: [1]))
-        (changes.lineage, entries.lineage) = (Self.lineage, Self.lineage)
+    @Test func `a starting node asks for the past and for tombstones`() throws {
+        var (changes, entries) = (Changes(isSameZone: true), Entries())
+        (changes.asksForPast, entries.tombstonesAfter) = (true, .zero)
         for exchange in [Exchange.changes(changes), .entries(entries)] {
             var written: [UInt8] = []
             ExchangeWriter.append(exchange, to: &written)
@@ -60,7 +61,7 @@ struct CompactCodingTests {
     @Test func `a response describes the responder's links`() throws {
         var (reply, written) = (ChangesReply(), [UInt8]())
         (reply.unsteady, reply.isStuttering, reply.backlogZones) = (["d2:1", "d3:1"], true, ["z"])
-        (reply.lineage, reply.lacksRemovals) = (Self.lineage, true)
+        (reply.past, reply.lacksRemovals) = (Self.past, true)
         ExchangeWriter.append(ExchangeReply.changes(reply), to: &written)
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }

@@ -20,7 +20,14 @@ struct ClusterStatus {
 
     /// `count`: how many nodes there should be.
     init(at registry: RegistryConnection, count: Int?) throws(CommandFailure) {
-        nodes = try ClusterNode.allInAnyEnv(at: registry)
+        do {
+            nodes = try ClusterNode.allInAnyEnv(at: registry)
+        } catch {
+            guard let (node, waiting) = Self.waitingNode(at: registry) else { throw error }
+            (nodes, registeredCount) = ([node], 0)
+            problems = waiting.map { ClusterProblem($0, reportedBy: node.name) }
+            return
+        }
         registeredCount = nodes.count
         if nodes.isEmpty { throw .negative("no nodes are known") }
         for (index, report) in Self.ask(nodes, at: registry).enumerated() {
@@ -74,6 +81,25 @@ struct ClusterStatus {
         let cause = "\(node.title) was not asked, because it is not registered"
         let remedy = "wait for it, or give each node its own env.host"
         problems.append(ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
+    }
+
+    /// A node that waits with an old store lists no nodes, but tells its own problems.
+    private static func waitingNode(at registry: RegistryConnection)
+        -> (ClusterNode, [API.Problem])?
+    {
+        do {
+            let response = try registry.ask(.status, seconds: seconds)
+            let status: API.Status = try response.data()
+            guard let own = status.nodes.first,
+                status.problems.contains(where: { $0.kind == Problem.Kind.storeWaiting.rawValue })
+            else { return nil }
+            let node = ClusterNode(
+                name: own.name ?? "", zone: own.zone, version: own.version, advertised: own.address,
+                address: response.node, responds: true)
+            return (node, status.problems)
+        } catch {
+            return nil
+        }
     }
 
     private static func ask(_ nodes: [ClusterNode], at registry: RegistryConnection) -> [Report] {

@@ -15,6 +15,7 @@ package enum ResponseWriter {
         _ outcome: Outcome, as format: ResponseFormat = .plain, to out: inout [UInt8]
     ) {
         switch outcome {
+        case .done(isStored: false): out.append(dataHead + #"{"stored":false}}"#)
         case .done: out.append(#"{"code":0,"message":"0","ttl":1}"#)
         case .renewed(let instance, let renewed): append(instance, renewed, to: &out)
         case .senderIsOlder(let instance, let renewed):

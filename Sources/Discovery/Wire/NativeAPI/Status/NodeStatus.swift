@@ -13,7 +13,10 @@ package struct NodeStatus: Sendable {
 
         package var isReachable: Bool { entry.status == 0 }
         /// How sentences call the node.
-        package var title: String { name.map { "\($0) (\(entry.address))" } ?? entry.address }
+        /// A node has no address until it has joined.
+        package var title: String {
+            name.map { entry.address.isEmpty ? $0 : "\($0) (\(entry.address))" } ?? entry.address
+        }
     }
 
     /// A fault of the network can take every app down.

@@ -60,6 +60,19 @@ package struct Problem: Equatable, Sendable {
         /// - Severity: critical
         /// - Remedy: Follow the advice in the log.
         case storeLost = "store_lost"
+        /// A write without a lease has waited 2 s for the disk, and was acknowledged all the same.
+        /// - Severity: warning
+        /// - Remedy: Check the disk's load.
+        case storeSlow = "store_slow"
+        /// The node has an old store, and serves no client until its seeds have responded.
+        /// - Severity: critical
+        /// - Forbids a restart: yes
+        /// - Remedy: Start the named seeds, or reload the node without them.
+        case storeWaiting = "store_waiting"
+        /// The node has set an outdated store aside, which may hold the only copy of a write.
+        /// - Severity: warning
+        /// - Remedy: Delete the file, or restore it.
+        case storeSetAside = "store_set_aside"
         /// The audit file cannot be written.
         /// - Severity: critical
         /// - Remedy: Repair the file. The log has the error.
@@ -144,6 +157,9 @@ package struct Problem: Equatable, Sendable {
             case .storeFailing, .auditFailing: "the node can write the file"
             case .storeLost:
                 "a peer has sent the whole registry, or you restore a backup or accept the loss"
+            case .storeSlow: "no write has waited so long for a minute"
+            case .storeWaiting: "all seeds have responded, or one seed that is in service"
+            case .storeSetAside: "you delete or restore the file"
             case .cannotStart, .fileIgnored: "the node can use the file"
             case .settingsDiffer: "both nodes run with the same settings"
             case .expiring: "the node has read the renewed file"

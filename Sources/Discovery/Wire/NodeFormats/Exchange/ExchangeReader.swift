@@ -104,7 +104,7 @@ package struct ExchangeReader {
             case .renewals: try readRenewal(value.reader(), bytes, into: &changes)
             case .records: try readRecord(value.reader(), bytes, into: &changes.records)
             case .digestRenewals: try readDigests(value.reader(), bytes, into: &changes)
-            case .lineage: changes.lineage = try lineage(value.reader(), bytes)
+            case .asksForPast: changes.asksForPast = try value.flag()
             }
         }
         changes.unreadable = overLimits
@@ -170,7 +170,7 @@ package struct ExchangeReader {
             case .buckets: entries.buckets += try value.packedVarints(UInt16.self, bytes)
             case .entries:
                 if let entry = try entry(value.reader(), bytes) { entries.instances.append(entry) }
-            case .lineage: entries.lineage = try lineage(value.reader(), bytes)
+            case .tombstonesAfter: entries.tombstonesAfter = try value.version()
             }
         }
         // A bucket that is named many times would be searched as many times.
@@ -204,7 +204,7 @@ package struct ExchangeReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> ChangesReply {
         var (message, reply) = (message, ChangesReply())
-        reply.lineage = try lineage(message, bytes)
+        reply.past = try past(message, bytes) ?? Past()
         while let (field, value) = try message.next(Schema.ChangesResponse.self, bytes) {
             switch field {
             case .wanted: reply.wanted += try value.packedVarints(UInt32.self, bytes)
@@ -223,32 +223,15 @@ package struct ExchangeReader {
         return reply
     }
 
-    private func lineage(
-        _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> Lineage {
-        var (message, lineage) = (message, Lineage())
-        while let (field, value) = try message.next(Schema.Lineage.self, bytes) {
+    private func past(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection) -> Past? {
+        var (message, until, lacksHistory) = (message, RecordVersion?.none, false)
+        while let (field, value) = try message.next(Schema.Past.self, bytes) {
             switch field {
-            case .forgottenUntil: lineage.forgottenUntil = try value.version()
-            case .formerName: lineage.formerName = try name(value, bytes)
-            case .lacksHistory: lineage.lacksHistory = try value.flag()
-            case .unconfirmed: lineage.unconfirmed = try unconfirmedStore(value.reader(), bytes)
+            case .forgottenUntil: until = try value.version()
+            case .lacksHistory: lacksHistory = try value.flag()
             }
         }
-        return lineage
-    }
-
-    private func unconfirmedStore(
-        _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> UnconfirmedStore {
-        var (message, store) = (message, UnconfirmedStore(since: .epoch, knownUntil: .zero))
-        while let (field, value) = try message.next(Schema.UnconfirmedStore.self, bytes) {
-            switch field {
-            case .since: store.since = try value.wallTime()
-            case .knownUntil: store.knownUntil = try value.version()
-            }
-        }
-        return store
+        return until.map { Past(forgottenUntil: $0, hasHistory: !lacksHistory) }
     }
 
     private func heard(
@@ -284,6 +267,7 @@ package struct ExchangeReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Differences {
         var (message, differences) = (message, Differences())
+        differences.past = try past(message, bytes)
         while let (field, value) = try message.next(Schema.Differences.self, bytes) {
             switch field {
             case .bucketCount: differences.bucketCount = Int(try value.varint(UInt32.self))

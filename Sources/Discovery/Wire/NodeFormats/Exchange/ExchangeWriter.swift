@@ -56,6 +56,7 @@ package enum ExchangeWriter {
                 out.append(Schema.Differences.bucketCount, varint: UInt64(differences.bucketCount))
                 append(Schema.Differences.wanted, differences.wanted, to: &out)
                 append(Schema.Differences.records, differences.records, to: &out)
+                if let past = differences.past { append(past, to: &out) }
             }
         case .later: out.append(Field.later) { _ in }
         case .checkResponses(let checkResponses):
@@ -107,9 +108,7 @@ package enum ExchangeWriter {
             }
         }
         append(Schema.Changes.records, changes.records, to: &out)
-        if let lineage = changes.lineage {
-            out.append(Schema.Changes.lineage) { append(lineage, to: &$0) }
-        }
+        if changes.asksForPast { out.append(Schema.Changes.asksForPast, flag: true) }
     }
 
     private static func append(_ entries: Entries, to out: inout [UInt8]) {
@@ -123,21 +122,14 @@ package enum ExchangeWriter {
                 out.append(Schema.Entry.digest, fixed64: entry.digest)
             }
         }
-        if let lineage = entries.lineage {
-            out.append(Schema.Entries.lineage) { append(lineage, to: &$0) }
+        if let version = entries.tombstonesAfter {
+            out.append(Schema.Entries.tombstonesAfter, fixed64: version)
         }
     }
 
-    private static func append(_ lineage: Lineage, to out: inout [UInt8]) {
-        typealias Field = Schema.Lineage
-        if let until = lineage.forgottenUntil { out.append(Field.forgottenUntil, fixed64: until) }
-        if let name = lineage.formerName { out.append(Field.formerName, bytes: name.utf8) }
-        if lineage.lacksHistory { out.append(Field.lacksHistory, flag: true) }
-        guard let store = lineage.unconfirmed else { return }
-        out.append(Field.unconfirmed) { out in
-            out.append(Schema.UnconfirmedStore.since, fixed64: store.since)
-            out.append(Schema.UnconfirmedStore.knownUntil, fixed64: store.knownUntil)
-        }
+    private static func append(_ past: Past, to out: inout [UInt8]) {
+        out.append(Schema.Past.forgottenUntil, fixed64: past.forgottenUntil)
+        if !past.hasHistory { out.append(Schema.Past.lacksHistory, flag: true) }
     }
 
     private static func append(_ reply: ChangesReply, to out: inout [UInt8]) {
@@ -160,7 +152,7 @@ package enum ExchangeWriter {
         for address in reply.unsteady { out.append(Field.unsteady, bytes: address.utf8) }
         if reply.isStuttering { out.append(Field.isStuttering, flag: true) }
         for zone in reply.backlogZones { out.append(Field.backlogZones, bytes: zone.utf8) }
-        append(reply.lineage, to: &out)
+        append(reply.past, to: &out)
         if reply.lacksRemovals { out.append(Field.lacksRemovals, flag: true) }
     }
 

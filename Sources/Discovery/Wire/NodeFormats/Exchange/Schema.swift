@@ -37,7 +37,8 @@ package enum Schema {
         case renewals = 2
         case records = 3
         case digestRenewals = 4
-        case lineage = 5
+        // 5 was the lineage of the sender's store.
+        case asksForPast = 6
     }
 
     enum Renewal: UInt8, ProtobufField {
@@ -56,8 +57,8 @@ package enum Schema {
     enum Entries: UInt8, ProtobufField {
         case buckets = 1
         case entries = 2
-        // 3 was the sender's zone.
-        case lineage = 4
+        // 3 was the sender's zone, and 4 the lineage of its store.
+        case tombstonesAfter = 5
     }
 
     enum Entry: UInt8, ProtobufField {
@@ -84,20 +85,13 @@ package enum Schema {
         case isStuttering = 8
         case backlogZones = 9
         case lacksRemovals = 13
-        // 10 to 12 and 14 are in `Lineage`.
+        // 10 and 12 are in `Past`. 11 and 14 described an unconfirmed store.
     }
 
-    /// A request has these in a message of their own, and `ChangesResponse` among its other fields.
-    enum Lineage: UInt8, ProtobufField {
+    /// `ChangesResponse` and `Differences` have these among their other fields.
+    enum Past: UInt8, ProtobufField {
         case forgottenUntil = 10
-        case formerName = 11
         case lacksHistory = 12
-        case unconfirmed = 14
-    }
-
-    enum UnconfirmedStore: UInt8, ProtobufField {
-        case since = 1
-        case knownUntil = 2
     }
 
     enum Heard: UInt8, ProtobufField {

@@ -1,0 +1,69 @@
+/// Finds the `StoreVerdict` on this node's store, and tells peers what they need for theirs.
+extension Node {
+    /// A running node cannot wait for its seeds, so it goes by what they have said last.
+    mutating func find(_ stored: Transaction, in step: inout Step) {
+        guard !cluster.hasStarted else {
+            let verdict = verdict(on: stored, isTimeOver: true, at: step.wall)
+            return step.effects.append(.judged(verdict == .wait ? .outdated : verdict))
+        }
+        let deadline = step.now.addingSaturated(settings.cluster.joinTimeout)
+        restoration.inquiry = Restoration.Inquiry(store: stored, deadline: deadline)
+        removals.noteForgotten(until: stored.forgottenUntil)
+        judgeStore(in: &step)
+    }
+
+    mutating func judgeStore(in step: inout Step) {
+        guard let inquiry = restoration.inquiry else { return }
+        let isTimeOver = inquiry.deadline <= step.now
+        let verdict = verdict(on: inquiry.store, isTimeOver: isTimeOver, at: step.wall)
+        cluster.setAsking(verdict == .wait)
+        guard verdict == .wait else {
+            restoration.inquiry = nil
+            restartTimers(at: step.moment)
+            return step.effects.append(.judged(verdict))
+        }
+        restoration.inquiry?.nextLook = step.now + TimeSpan.second
+        // Where the first calls settle the matter, clients never find an open port that refuses.
+        guard !restoration.isWaiting, isTimeOver || cluster.hearing.pending == 0 else { return }
+        restoration.isWaiting = true
+        step.effects.append(.waiting)
+    }
+
+    private func verdict(on stored: Transaction, isTimeOver: Bool, at wall: WallTime)
+        -> StoreVerdict
+    {
+        var hearing = cluster.hearing
+        hearing.isTimeOver = isTimeOver
+        let now = cluster.machineTime(at: wall)
+        return StoreVerdict(on: stored, clusterName: settings.clusterName, now: now, hearing)
+    }
+
+    /// No client could reach the node while it waited. These parts hold nothing yet.
+    private mutating func restartTimers(at moment: Moment) {
+        watches.readiness = Readiness(settings: settings, at: moment)
+        leases = Leases(settings: settings, now: moment.monotonic)
+        feed = EventFeed(id: id, at: moment.wall)
+        consumers.noteDeparture(at: moment.monotonic)
+    }
+
+    /// Whether the node has loaded its store, has copied from a peer with history, or has found its
+    /// seeds without history. A node that has begun empty and alone knows nothing of old stores.
+    mutating func hasHistory(at now: Instant) -> Bool {
+        if cluster.hasCopiedHistory { return true }
+        if restoration.isStoreLost { return false }
+        if restoration.hasLoaded || restoration.hasFounded { return true }
+        restoration.hasFounded =
+            !isJoining && watches.readiness.isComplete(at: now) && cluster.isWithoutHistory
+        return restoration.hasFounded
+    }
+
+    mutating func past(in step: borrowing Step) -> Past {
+        Past(forgottenUntil: forgottenUntil(in: step), hasHistory: hasHistory(at: step.now))
+    }
+
+    /// Called when an instance with a lease replaces a permanent one, which an old store could
+    /// bring back. That counts as a forgotten removal, unless this node has no history to judge by.
+    mutating func noteEndOfPermanence(in version: RecordVersion, at now: Instant) {
+        if hasHistory(at: now) { removals.noteForgotten(until: version) }
+    }
+}
