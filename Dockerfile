@@ -28,6 +28,8 @@ COPY --from=build /discovery /usr/bin/discovery
 USER 10001:10001
 WORKDIR /var/lib/discovery
 VOLUME /var/lib/discovery
+# For the store of a node whose arguments name none.
+ENV STATE_DIRECTORY=/var/lib/discovery
 EXPOSE 7171 7172
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
     CMD ["/usr/bin/discovery", "nodes", "--server", "127.0.0.1:7171"]

@@ -5,6 +5,8 @@ set -eu
 program=${1:?usage: run.sh PROGRAM, where PROGRAM is the built discovery}
 folder=$(cd "$(dirname "$0")" && pwd)
 logs=$(mktemp -d)
+# The stores lie beside the logs, so each run begins empty.
+export STATE_DIRECTORY=$logs
 # The nodes that run, by their ids: never signal one that has ended, its id may be another's.
 declare -A running=()
 

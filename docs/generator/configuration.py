@@ -69,4 +69,5 @@ def key_table(text: str, known: list[str]) -> str:
 
 def blocks(program: Program) -> list[str]:
     settings = json.loads(program.output("check-config", str(FILE), "--json"))["settings"]
-    return [key_table(FILE.read_text(), [line.partition(" = ")[0] for line in settings])]
+    known = [line.partition(" = ")[0] for line in settings if not line.startswith("#")]
+    return [key_table(FILE.read_text(), known)]

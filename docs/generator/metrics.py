@@ -104,6 +104,7 @@ def node_file(folder: Path, listen: str, admin: str, tls: str, seeds: list[str])
         env = {{ zone = "a", DeployEnv = "dev", host = "node-{seeds.index(listen)}" }}
         httpServer.addr = "{listen}"
         admin.listen = "{admin}"
+        store.folder = "{folder}/{listen}"
         tls = {{ listen = "{tls}", certificate = "{folder}/crt", key = "{folder}/key" }}
         auth = {{ mode = "report", file = "{folder}/auth.toml" }}
         """)

@@ -93,8 +93,9 @@ struct ServeCommand: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Folder where this node keeps its records, so that it has them after a restart. \
-            Default: none, the records are only in memory. Overrides [store] folder.
+            Folder where this node keeps its records across restarts, or "none". Default: a \
+            folder named by the env and --listen, in STATE_DIRECTORY, "$XDG_STATE_HOME/discovery" \
+            or "~/.local/state/discovery". Overrides [store] folder.
             """, valueName: "folder"))
     var store: String?
 

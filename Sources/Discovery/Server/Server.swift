@@ -1,6 +1,7 @@
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 internal import DiscoveryShared
+internal import DiscoveryStore
 internal import DiscoveryWire
 
 /// Carries out the commands `serve` and `check-config`.
@@ -22,10 +23,18 @@ package enum Server {
         defer { log.flush(milliseconds: 1_000) }
         let logger = Logger(settings: settings) { log.append($0) }
         report(loaded, to: logger)
-        try Daemon(loaded: loaded, file: file, logger: logger, log: log) {
-            () throws(ConfigurationProblems) in
-            try load(file, flags, protocols)
-        }.run()
+        let store = loaded.configuration.store
+        if let problem = store.makeDefaultFolder() { logger.error("\(problem)") }
+        do {
+            try Daemon(loaded: loaded, file: file, logger: logger, log: log) {
+                () throws(ConfigurationProblems) in
+                try load(file, flags, protocols)
+            }.run()
+        } catch let error as StoreInUse where store.origin == .stateHome {
+            // The folder is named by the address, so its lock is met before the port.
+            let advice = "A second node needs other addresses: see --listen and --admin"
+            throw ConfigurationProblems(all: [.refused("\(error). \(advice)")])
+        }
     }
 
     /// The settings in effect as lines of TOML, followed by comments about unwise and ignored ones.
@@ -41,10 +50,12 @@ package enum Server {
         let rights = loaded.configuration.auth.file
         if !rights.isEmpty { _ = try Principals(try ConfigurationFile(path: rights)) }
         _ = try NodeTLS.read(loaded.configuration.tls)
+        var warnings = FilePermissions.warnings(about: loaded.configuration)
+        if let warning = loaded.configuration.store.warning { warnings.append(warning) }
         return loaded.effective.map(\.description)
             + (try checkSchedules(loaded.configuration.scheduler))
             + loaded.configuration.advice.map { "# advice: \($0)" }
-            + FilePermissions.warnings(about: loaded.configuration).map { "# warning: \($0)" }
+            + warnings.map { "# warning: \($0)" }
             + loaded.ignoredKeys.map {
                 "# ignored: \($0) is used by bilibili/discovery only"
             }
@@ -93,6 +104,12 @@ package enum Server {
                 no settings are given: this is a trial node. It joins no cluster and ignores \
                 DISCOVERY_NODES. Start real nodes with --config
                 """)
+        }
+        let folder = loaded.configuration.store.folder
+        if folder.isEmpty {
+            logger.notice("no store: the records are only in memory")
+        } else {
+            logger.notice("store in \(folder)")
         }
         for sentence in loaded.configuration.advice { logger.warning("\(sentence)") }
         if !loaded.ignoredKeys.isEmpty {

@@ -37,7 +37,8 @@ class Pods:
 
     def launch_newcomer(self) -> subprocess.Popen[bytes]:
         settings = self.launcher.folder / "newcomer.toml"
-        settings.write_text("enableprotect = true\nregistry.startup_protection_seconds = 3600\n")
+        settings.write_text("enableprotect = true\nregistry.startup_protection_seconds = 3600\n"
+                            'store.folder = "none"\n')
         return self.launcher.start(
             MACHINE, "newcomer", "serve", "--config", str(settings), "--listen", NEWCOMER,
             "--zone", ZONES[0], "--env", ENV)

@@ -6,6 +6,7 @@ import os
 import shutil
 import socketserver
 import subprocess
+import tempfile
 import threading
 import time
 import urllib.error
@@ -120,19 +121,25 @@ def needs(*names):
 
 
 class Programs:
-    """Processes that end with the test. Their output goes where pytest shows it."""
+    """Processes that end with the test. Their output goes where pytest shows it.
+
+    Each has a new folder for its default store, so a node starts empty unless it names a store."""
 
     def __init__(self):
         self.all = []
+        self.state = tempfile.TemporaryDirectory()
 
-    def start(self, *words, **options):
-        self.all.append(subprocess.Popen([str(word) for word in words], **options))
+    def start(self, *words, env=None, **options):
+        state = {"STATE_DIRECTORY": f"{self.state.name}/{len(self.all)}"}
+        env = (os.environ if env is None else env) | state
+        self.all.append(subprocess.Popen([str(word) for word in words], env=env, **options))
         return self.all[-1]
 
     def close(self):
         for process in reversed(self.all):
             process.kill()
             process.wait()
+        self.state.cleanup()
 
 
 class NameServer(socketserver.ThreadingUDPServer):

@@ -141,7 +141,8 @@ extension Configuration {
         }
 
         var configuration = Configuration(
-            reading: &reader, file: file?.path, machine: machine, protocols: protocols)
+            reading: &reader, file: file?.path, stateHome: environment.stateHome, machine: machine,
+            protocols: protocols)
         if isTrial { configuration.checks.allowLoopback() }
         reader.rejectUnknown()
         if !reader.problems.isEmpty {
@@ -154,7 +155,7 @@ extension Configuration {
     }
 
     private init(
-        reading reader: inout SettingReader, file: String?, machine: Machine,
+        reading reader: inout SettingReader, file: String?, stateHome: String?, machine: Machine,
         protocols: [any RegistryProtocol.Type]
     ) {
         identity = NodeIdentity(reading: &reader, machine: machine)
@@ -189,6 +190,7 @@ extension Configuration {
         }
         readLimits(&reader, machine: machine, nodeCount: seedCount)
         advertise = Self.advertise(reading: &reader, listen: listen, machine: machine)
+        let configuredListen = listen
         // A node serves the address that it announces, and `::` takes IPv4 too.
         if listen.host == "0.0.0.0", advertise.host.contains(":"),
             machine.addresses.contains(advertise.host)
@@ -213,7 +215,8 @@ extension Configuration {
         checkTLSOnly(&reader)
         readNodeMeta(&reader)
         scheduler = SchedulerSettings(reading: &reader, file: file)
-        store = StoreSettings(reading: &reader)
+        store = StoreSettings(
+            reading: &reader, home: stateHome, env: identity.env, listen: configuredListen)
         auditFile = reader.path("audit.file")
         log = LogSettings(reading: &reader)
         node.region = identity.region

@@ -4,7 +4,7 @@ extension ConfigurationEnvironment {
     /// The variables this process was started with.
     static func current() -> ConfigurationEnvironment {
         var variables: [String: String] = [:]
-        for (variable, _, _) in keys {
+        for variable in names {
             guard let value = unsafe getenv(variable) else { continue }
             variables[variable] = unsafe String(cString: value)
         }

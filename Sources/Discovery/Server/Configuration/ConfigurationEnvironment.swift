@@ -1,7 +1,9 @@
+internal import DiscoveryShared
+
 /// The environment variables of bilibili/discovery and of this project. They fill what the file
 /// leaves out.
 struct ConfigurationEnvironment: Sendable, Equatable {
-    /// The variables that are set, by name. Only those in `keys` are kept.
+    /// The variables that are set, by name. Only those in `names` are kept.
     var variables: [String: String]
 
     /// Which variable fills which key. The Go SDK reads `DISCOVERY_NODES` too, for the same nodes.
@@ -18,12 +20,13 @@ struct ConfigurationEnvironment: Sendable, Equatable {
     /// Holds addresses joined by commas.
     static let nodesVariable = "DISCOVERY_NODES"
 
-    /// Drops all variables that are not in `keys`.
+    static let names = keys.map(\.variable) + StateHome.variables
+
     init(_ variables: [String: String]) {
-        self.variables = variables.filter { variable in
-            Self.keys.contains { $0.variable == variable.key }
-        }
+        self.variables = variables.filter { Self.names.contains($0.key) }
     }
+
+    var stateHome: String? { StateHome.path { variables[$0] } }
 
     var isPlaceless: Bool {
         ["ZONE", "DEPLOY_ENV"].allSatisfy { variables[$0, default: ""].isEmpty }

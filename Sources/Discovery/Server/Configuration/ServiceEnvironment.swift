@@ -5,6 +5,7 @@ internal import Glibc
 /// file too, so that it judges the package's configuration as the service would.
 enum ServiceEnvironment {
     private static let configuration = "/etc/discovery/discovery.toml"
+    private static let ofUnit = ["STATE_DIRECTORY": "/var/lib/discovery"]
     private static let bytesMax = 1 << 20
 
     /// The variables for a check of `file`, and a sentence if the service's variables are unknown.
@@ -16,6 +17,7 @@ enum ServiceEnvironment {
         }
         do {
             let service = variables(in: try TextFile.read(path, bytesMax: bytesMax))
+                .merging(ofUnit) { given, _ in given }
             return (ConfigurationEnvironment(own.variables.merging(service) { $1 }), nil)
         } catch {
             return (own, "\(path) is left out: \(error)")

@@ -25,7 +25,7 @@ extension SideBySideTests {
                     // It is not to join the registry.
                     "--", "/usr/bin/env", "-u", "DISCOVERY_NODES", try ChildProcess.discovery(),
                     "serve", "--listen", port.address, "--admin", "", "--zone", "z", "--env", "e",
-                    "--host", "h",
+                    "--host", "h", "--store", "none",
                 ]
             }
 

@@ -1,0 +1,62 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import ProcessSupport
+
+extension SideBySideTests {
+    /// Nodes that are given no folder for their store.
+    @Suite struct DefaultStoreTests {
+        private let home: TemporaryFolder
+        private let port: ReservedPort
+
+        init() throws { (home, port) = (try TemporaryFolder(), try ReservedPort()) }
+
+        private var variable: String { "XDG_STATE_HOME=\(home.path(of: "state"))" }
+        private var store: String {
+            home.path(of: "state/discovery/dev@127.0.0.1_\(port.number)")
+        }
+
+        private func start(_ variables: [String]) throws -> NodeProcess {
+            try NodeProcess(
+                "[store]\nfolder = \"\"\n", flags: ["--listen", port.address],
+                launcher: ["/usr/bin/env"] + variables)
+        }
+
+        @Test func `a restart keeps the records`() throws {
+            let node = try start([variable])
+            #expect(node.child.errors.text.contains("store in \(store)\n"))
+            #expect(try node.register("h1").code == 0)
+            #expect(try node.drain("h1"))
+            #expect(try node.reload("[store]\n").contains("no setting has changed"))
+            #expect(node.stop() == .exited(0))
+            #expect(try start([variable]).drainedHosts == ["h1"])
+            let parent = try FileManager.default.attributesOfItem(atPath: home.path(of: "state"))
+            #expect(parent[.posixPermissions] as? Int == 0o700)
+        }
+
+        @Test func `a second node on the address is told why it cannot start`() throws {
+            let node = try start([variable])
+            let words = ["serve", "--listen", port.address, "--admin", ""] + NodeProcess.identity
+            let second = try ChildProcess(
+                "/usr/bin/env", [variable, ChildProcess.discovery()] + words)
+            #expect(second.waitForEnd(within: 10) == .exited(1))
+            #expect(second.errors.text.contains("in use by process \(node.child.id)"))
+            #expect(second.errors.text.contains("see --listen"))
+        }
+
+        @Test(arguments: [true, false])
+        func `a node serves without a usable folder, and says what to do`(hasHome: Bool) throws {
+            // Not even root can make a folder below a file.
+            try home.write("state", "")
+            let node = try start(hasHome ? [variable] : [])
+            let log = node.child.errors.text
+            #expect(log.contains(hasHome ? "cannot be written" : "HOME is not set"))
+            #expect(log.contains("give the node a folder with --store"))
+            #expect(try node.register("h1").code == 0)
+            #expect(try node.metric("discovery_store_working") == 0)
+            #expect(
+                try eventually { try node.get("/discovery/status").text.contains("store_failing") })
+        }
+    }
+}
