@@ -97,8 +97,8 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
 
 def run_round(seed: int, plan: Plan, keep: Path | None) -> Outcome:
     mix = f", the released program at {' '.join(plan.released)}" if plan.released else ""
-    cut = ", the node with a foreign store starts cut off" if plan.joins_cut_off else ""
-    print(f"seed {seed}: {plan.seconds} s, shape {plan.shape}, crowd {plan.crowd}{cut}{mix}",
+    old = f", old stores of {plan.store_hours} h return as {' '.join(plan.return_order)}"
+    print(f"seed {seed}: {plan.seconds} s, shape {plan.shape}, crowd {plan.crowd}{old}{mix}",
           flush=True)
     receiving, sending = multiprocessing.Pipe(duplex=False)
     with tempfile.TemporaryDirectory(prefix="chaos-") as folder:

@@ -49,8 +49,10 @@ class Plan:
             [each for each in SHAPES if each != "outages" or seconds >= ROUND_SECONDS])
         if seed % 4 == 0 and seconds >= ROUND_SECONDS:
             self.shape = "ailing"
-        # Whether the node with a foreign store starts while it is cut off from its peers.
-        self.joins_cut_off = seed % 3 == 0
+        # For `Stores`: the last write before a kill, the age of old stores, and who returns when.
+        self.registers_last = seed % 2 == 0
+        self.store_hours = 2 if seed % 3 == 0 else 40 * 24
+        self.return_order = random.Random(seed).sample(NODES, len(NODES))
         # The link between the zones; None: it is perfect.
         self.link = Quality(100, 1, 10) if self.shape == "ailing" else None
         # Instances in each zone that only dilute the others, so that self-preservation stays off.

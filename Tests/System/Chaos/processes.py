@@ -1,8 +1,10 @@
 """The nodes, and the other processes of a round."""
+import contextlib
 import errno
 import json
 import shutil
 import signal
+import sqlite3
 import subprocess
 from pathlib import Path
 
@@ -44,6 +46,8 @@ class Node:
         self.disk = launcher.folder / name
         self.disk.mkdir()
         command("mount", "-t", "tmpfs", "-o", "size=16m", "chaos", str(self.disk))
+        self.store = self.disk / "store"
+        self.outdated = self.store / "registry.outdated.db"
         self.settings = launcher.folder / f"{name}.toml"
         zone, ip = zone_of(name), ip_of(name)
         others = [f"zones.{each} = {json.dumps(addresses(each))}" for each in ZONES if each != zone]
@@ -56,7 +60,7 @@ class Node:
             f'httpServer = {{ addr = "0.0.0.0:{NODE_PORT}", loops = 1{engine} }}',
             f'cluster.advertise = "{ip}:{NODE_PORT}"',
             'cluster.name = "chaos"',
-            f'store.folder = "{self.disk}/store"',
+            f'store.folder = "{self.store}"',
             # A node evicts nothing in its first lease.
             f"registry.lease_seconds = {LEASE}",
             f'dns = {{ listen = "{ip}:{DNS_PORT}", udp_bytes_max = 4096 }}',
@@ -113,9 +117,19 @@ class Node:
 
     def lose_store(self) -> None:
         if not self.has_lost_store:
-            # The node may already be making its new files.
-            shutil.rmtree(self.disk / "store", ignore_errors=True)
+            self.delete_store()
         self.has_lost_store = True
+
+    def delete_store(self) -> None:
+        # A running node may already be making its new files.
+        shutil.rmtree(self.store, ignore_errors=True)
+
+    def age_store(self, hours: int) -> None:
+        """Dates back the last write of a node that does not run."""
+        with contextlib.closing(sqlite3.connect(self.store / "registry.db")) as file, file:
+            for table in ("last_write", "label"):
+                file.execute(f"UPDATE {table} SET time = time - {hours * 3600 * 10**9}")
+        (self.store / "last-write").unlink(missing_ok=True)
 
     def set_disk(self, full: bool) -> None:
         ballast = self.disk / "ballast"
@@ -129,3 +143,10 @@ class Node:
             except OSError as error:
                 if error.errno != errno.ENOSPC:
                     raise
+
+
+def kill_at_once(nodes: list[Node]) -> None:
+    for node in nodes:
+        node.process.kill()
+    for node in nodes:
+        node.stop()

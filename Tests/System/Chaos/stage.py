@@ -3,12 +3,11 @@ import contextlib
 import dataclasses
 import itertools
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
 import ads
-import foreign
 import mirror
 import successor
 from agent import Agent, occasion
@@ -18,13 +17,14 @@ from clock import Clock
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
 from network import Network, command
 from operators import Operators
-from plan import Plan, both_ways
+from plan import Plan
 from pods import Pods
 from problems import Problems
 from processes import Launcher, Node
 from providers import Clients, Provider
 from readers import PROTOCOLS, Reader
 from steering import Steering
+from stores import Stores
 from web import Connection, Refused
 
 # For the set-up, and for the last lists. Only a very busy machine needs more than a few.
@@ -66,11 +66,10 @@ class Stage:
             self.nodes[name] = Node(name, self.launcher, program, has_own_clock=any(
                 (each.effect, each.subject) == (Effect.WRONG_CLOCK, name)
                 for each in self.plan.faults))
-        self.start_nodes()
+        self.stores = Stores(self.plan, self.nodes, self.network, self.clock, self.wait_for)
+        self.stores.play()
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
-        self.wait_for(self.strangers)
-        self.wait_for(self.misled)
         self.pods = Pods(self.launcher, self.clock)
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
@@ -89,38 +88,6 @@ class Stage:
         self.wait_for(partial(mirror.register_beside, self.operators))
         self.mirror = mirror.Mirror(self.launcher, self.clock)
         self.wait_for(self.mirror.unsettled)
-
-    def start_nodes(self) -> None:
-        """The last node of this release joins the running cluster with a foreign store."""
-        last = self.nodes[max(set(NODES) - set(self.plan.released))]
-        last.start_in_other_cluster()
-        self.wait_for(partial(foreign.register, last.name, foreign.APP))
-        last.stop()
-        others = [name for name in NODES if name != last.name]
-        for name in others:
-            self.nodes[name].set(killed=False, paused=False, full=False)
-        self.wait_for(partial(foreign.listing, others))
-        # A node that has met no other node has no history, and so cannot judge a store.
-        self.wait_for(partial(self.strangers, others))
-        for name in others:
-            self.clock.spawn(partial(foreign.require_unlisted, self.clock, name))
-        if self.plan.joins_cut_off:
-            self.network.cut(both_ways([last.name], others))
-        last.set(killed=False, paused=False, full=False)
-        if self.plan.joins_cut_off:
-            self.wait_for(partial(foreign.lacking, foreign.APP, [last.name]))
-            self.wait_for(partial(foreign.register, last.name, foreign.KEPT_APP))
-            self.network.cut([])
-
-    def misled(self) -> list[str]:
-        """The nodes that list the foreign store's instance, or lack the write beside it."""
-        return foreign.listing() + (
-            foreign.lacking(foreign.KEPT_APP) if self.plan.joins_cut_off else [])
-
-    def strangers(self, nodes: Sequence[str] = NODES) -> list[str]:
-        return [f"{node} cannot reach a peer" for node in nodes if len(nodes) != sum(
-            peer["status"] == 0
-            for peer in Connection(node, 5).native("GET", "nodes", all_zones="true"))]
 
     def register_crowd(self) -> list[str]:
         for zone, number in itertools.product(ZONES, range(self.plan.crowd)):
@@ -189,7 +156,7 @@ class Stage:
                 self.mirror.step()
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
-        self.wait_for(self.misled)
+        self.wait_for(self.stores.unsettled)
         self.wait_for(self.operators.disobedient)
         self.wait_for(self.steering.unsettled)
         self.wait_for(partial(
@@ -307,7 +274,8 @@ class Stage:
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
             list(history.writes), list(history.beats), list(history.readings), sorted(stalls),
             list(history.orders), {app: list(turns) for app, turns in history.turns.items()},
-            list(history.shares), {app: list(each) for app, each in history.balances.items()})
+            list(history.shares), {app: list(each) for app, each in history.balances.items()},
+            self.plan.released)
 
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""

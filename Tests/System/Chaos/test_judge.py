@@ -177,13 +177,25 @@ class Judges(unittest.TestCase):
         history = history_of(ALONE, kind="gated", born=State.HANGING)
         self.assertEqual(broken(history, missing(0, 59.5)), {Guarantee.UNEARNED})
 
-    def test_the_last_port_wins_unless_its_only_copy_was_killed(self) -> None:
+    def test_the_last_port_wins(self) -> None:
         history = history_of(ALONE, MOVE)
         history.writes = [Write("web", "a1", PORT + 1, 25, 25.1)]
         self.assertEqual(broken(history, lambda _, time: PORT + (time > 40)), set())
         self.assertEqual(broken(history, missing(0, 0)), {Guarantee.NEWEST})
-        history.faults.append(Fault(26, 30, Effect.KILL, "a1"))
-        self.assertEqual(broken(history, missing(0, 0)), set())
+
+    def test_a_kill_excuses_a_lost_write_only_with_a_lease_a_full_disk_or_a_released_node(
+            self) -> None:
+        def is_blamed(*faults: Fault, kind: str = "http", released: tuple[str, ...] = ()) -> bool:
+            history = history_of(
+                ALONE, MOVE, Fault(25.2, 30, Effect.KILL, "a1"), *faults, kind=kind)
+            history.writes, history.released = [Write("web", "a1", PORT + 1, 25, 25.1)], released
+            return Guarantee.NEWEST in broken(history, missing(0, 0))
+
+        self.assertTrue(is_blamed())
+        self.assertTrue(is_blamed(released=("a2",)))
+        self.assertFalse(is_blamed(released=("a1",)))
+        self.assertFalse(is_blamed(kind="lease"))
+        self.assertFalse(is_blamed(Fault(20, 28, Effect.FULL_DISK, "a1")))
 
     def test_an_operator_action_holds_until_its_end(self) -> None:
         history = history_of(ALONE, Fault(25, 50, Effect.HOLD, "web"))

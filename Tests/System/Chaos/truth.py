@@ -29,6 +29,7 @@ class Cluster:
 
     def __init__(self, history: History) -> None:
         self.history = history
+        self.permanent = {each.name for each in history.instances if each.kind.permanent}
         self.stalled = union(between(begin, end + 1) for begin, end in history.stalls)
         self.cut: dict[Link, Spans] = defaultdict(Spans)
         for fault in history.faults:
@@ -91,6 +92,10 @@ class Cluster:
     def may_lose(self, write: Write | Order) -> bool:
         """The node was killed before its store or a peer surely had the write."""
         full = during(self.history.faults_of(write.node, Effect.FULL_DISK)).extended(STORE_RETRY)
+        # A write without a lease waits for them, unless the disk is known to fail.
+        if (write.instance in self.permanent and write.node not in self.history.released
+                and not full & between(write.ordered, write.acknowledged)):
+            return False
         kept = (onward(write.acknowledged) & self.up[write.node] & ~self.stalled
                 & (~full | self.whole)).lasted(SYNC)
         return any(

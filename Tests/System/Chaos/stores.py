@@ -1,0 +1,145 @@
+"""Before the other faults, nodes return from foreign, killed and old stores."""
+import contextlib
+import time
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from cast import NODES, zone_of
+from clock import Clock
+from network import Network
+from plan import Plan, both_ways
+from processes import Node, kill_at_once
+from web import Connection, Refused
+
+# Its one instance is replaced right before each kill, so often that the stores are busy.
+KEPT_APP = "acknowledged"
+REPLACEMENTS = 30
+FOREIGN_APP = "of-staging"
+FORGOTTEN_APP = "forgotten"
+# A node with an older store waits for its seeds without a limit.
+WEEK_HOURS = 7 * 24
+
+WaitFor = Callable[[Callable[[], list[str]]], None]
+
+
+def write(node: str, route: str, app: str, host: str, lease: str = "permanent") -> list[str]:
+    record = {"status": 1, "addrs": f"tcp://{host}.invalid:5432",
+              "metadata": f'{{"discovery.lease": "{lease}"}}'} if route == "register" else {}
+    data = Connection(node, 5).native(
+        "POST", route, appid=app, zone=zone_of(node), hostname=host, **record)
+    return [] if (data or {}).get("stored", True) else [f"{node} cannot store a write of {app}"]
+
+
+def hosts(node: str, app: str) -> list[str]:
+    apps = Connection(node, 5).native("GET", "fetchs", appid=app, status=1)
+    zones = apps.get(app, {}).get("instances", {})
+    return [each["hostname"] for zone in zones.values() for each in zone]
+
+
+def differing(app: str, wanted: list[str], nodes: Sequence[str] = NODES) -> list[str]:
+    return [f"{node} lists {listed} of {app}, and not {wanted}" for node in nodes
+            if (listed := hosts(node, app)) != wanted]
+
+
+def unreported(node: str, kind: str) -> list[str]:
+    problems = Connection(node, 5).native("GET", "status")["problems"]
+    return [] if any(each["kind"] == kind for each in problems) else [f"{node} lacks {kind}"]
+
+
+def strangers() -> list[str]:
+    return [f"{node} cannot reach a peer" for node in NODES if len(NODES) != sum(
+        peer["status"] == 0
+        for peer in Connection(node, 5).native("GET", "nodes", all_zones="true"))]
+
+
+class Stores:
+    def __init__(self, plan: Plan, nodes: dict[str, Node], network: Network, clock: Clock,
+                 wait_for: WaitFor) -> None:
+        self.plan, self.nodes, self.network = plan, nodes, network
+        self.clock, self.wait_for = clock, wait_for
+        # Each zone has a node of this release.
+        self.current = [name for name in NODES if name not in plan.released]
+        self.writer, self.absentee = self.current[0], nodes[self.current[-1]]
+        self.generation = 0
+
+    def play(self) -> None:
+        """Leaves all nodes running."""
+        self.refuse_foreign_store()
+        self.start(NODES)
+        self.wait_for(partial(write, self.writer, "register", KEPT_APP, "db-0"))
+        self.wait_for(self.unsettled)
+        # A released node acknowledges a peer's write that it may still lose.
+        if not self.plan.released:
+            self.kill_after_writes()
+            self.start(NODES)
+            self.wait_for(self.unsettled)
+        self.return_from_old_stores()
+        self.return_with_forgotten_instance()
+
+    def unsettled(self) -> list[str]:
+        return differing(KEPT_APP, [f"db-{self.generation}"]) + strangers()
+
+    def start(self, names: Sequence[str]) -> None:
+        for name in names:
+            self.nodes[name].set(killed=False, paused=False, full=False)
+
+    def refuse_foreign_store(self) -> None:
+        node = self.absentee
+        node.start_in_other_cluster()
+        self.wait_for(partial(write, node.name, "register", FOREIGN_APP, "db"))
+        node.stop()
+        refused = node.launch(node.settings)
+        self.wait_for(lambda: [] if refused.poll() == 1 else [f"{node.name} takes a foreign store"])
+        node.delete_store()
+
+    def kill_after_writes(self) -> None:
+        for _ in range(REPLACEMENTS):
+            old, self.generation = self.generation, self.generation + 1
+            writes = [("register", f"db-{self.generation}"), ("cancel", f"db-{old}")]
+            for route, host in reversed(writes) if self.plan.registers_last else writes:
+                self.wait_for(partial(write, self.writer, route, KEPT_APP, host))
+        kill_at_once(list(self.nodes.values()))
+
+    def return_from_old_stores(self) -> None:
+        """One store has the only copy of the last writes."""
+        self.network.cut(both_ways([self.writer], [name for name in NODES if name != self.writer]))
+        self.kill_after_writes()
+        self.network.cut([])
+        for name in self.current:
+            self.nodes[name].age_store(self.plan.store_hours)
+        first, *others = self.plan.return_order
+        self.start([first])
+        if first in self.current and self.plan.store_hours > WEEK_HOURS:
+            self.wait_for(partial(unreported, first, "store_waiting"))
+            with contextlib.suppress(Refused):
+                raise RuntimeError(f"{first} lists {hosts(first, KEPT_APP)} while it waits")
+        for name in others:
+            time.sleep(1)
+            self.start([name])
+        self.wait_for(self.unsettled)
+        if refused := [name for name in self.current if self.nodes[name].outdated.exists()]:
+            raise RuntimeError(f"stores that have missed no removal are set aside: {refused}")
+
+    def return_with_forgotten_instance(self) -> None:
+        node = self.absentee
+        self.wait_for(partial(write, self.writer, "register", FORGOTTEN_APP, "db"))
+        self.wait_for(partial(differing, FORGOTTEN_APP, ["db"]))
+        node.stop()
+        node.age_store(self.plan.store_hours)
+        # An instance that gets a lease leaves no lasting tombstone, so it is forgotten at once.
+        self.wait_for(partial(write, self.writer, "register", FORGOTTEN_APP, "db", lease="1h"))
+        self.wait_for(partial(write, self.writer, "cancel", FORGOTTEN_APP, "db"))
+        others = [name for name in NODES if name != node.name]
+        self.wait_for(partial(differing, FORGOTTEN_APP, [], others))
+        for name in NODES:
+            self.clock.spawn(partial(self.require_forgotten, name))
+        self.start([node.name])
+        self.wait_for(partial(unreported, node.name, "store_set_aside"))
+        node.outdated.unlink()
+        self.wait_for(self.unsettled)
+
+    def require_forgotten(self, node: str) -> None:
+        while self.clock.sleep(0.5 if self.clock.has_started else 0.05):
+            with contextlib.suppress(OSError, Refused):
+                if hosts(node, FORGOTTEN_APP):
+                    raise RuntimeError(f"{node} lists a removed instance from an old store")
