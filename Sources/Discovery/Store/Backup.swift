@@ -22,14 +22,18 @@ package enum Backup {
     /// Replaces an earlier backup only when the new one is complete. If the earlier one has a
     /// permanent instance, a drain or a rule of which the new one knows nothing, the node may have
     /// lost data: that backup then stays under the path that is returned.
+    ///
+    /// A symbolic link stays, and the file that it names is written.
     @discardableResult
-    package static func write(_ stored: Transaction, to path: String) throws(StoreError) -> String?
+    package static func write(_ stored: Transaction, to name: String) throws(StoreError) -> String?
     {
+        let links = try Files.links(from: name)
+        let path = links.last ?? name
         // A log would be applied to the new file.
-        if StoreFolder.owns(path) || Files.user(of: path) != nil
+        if links.contains(where: StoreFolder.owns) || Files.user(of: path) != nil
             || Files.status("\(path)-wal") != nil
         {
-            throw StoreError("\(path) is the file of a store, or is open in another program")
+            throw StoreError("\(name) is the file of a store, or is open in another program")
         }
         try Files.refuseSpecial(path)
         var kept: String?
@@ -37,9 +41,9 @@ package enum Backup {
             hasAction(earlier.stored, unknownTo: stored)
                 || hasPermanentInstance(earlier.stored, unknownTo: stored)
         {
-            let name = "\(path).\((stored.time - .epoch) / TimeSpan.second)"
-            try StoreFile.create(name, earlier)
-            kept = name
+            let copy = "\(path).\((stored.time - .epoch) / TimeSpan.second)"
+            try StoreFile.create(copy, earlier)
+            kept = copy
         }
         try StoreFile.create(path, Contents(stored: stored))
         return kept

@@ -27,6 +27,19 @@ enum Files {
         return unsafe String(cString: real)
     }
 
+    /// The path, and each path to which its symbolic links lead. The last file may be missing.
+    static func links(from path: String) throws(StoreError) -> [String] {
+        // The kernel finds a circle, and a link that this user may not follow.
+        if status(path) == nil, errno != ENOENT { throw .system(path) }
+        var bytes = [UInt8](repeating: 0, count: Int(PATH_MAX))
+        let count = unsafe readlink(path, &bytes, bytes.count)
+        if count < 0 { return [path] }
+        let next = String(decoding: bytes.prefix(count), as: UTF8.self)
+        return try [path] + links(from: next.hasPrefix("/") ? next : "\(folder(of: path))/\(next)")
+    }
+
+    static func name(of path: String) -> String { String(path.split(separator: "/").last ?? "") }
+
     static func folder(of path: String) -> String {
         let name = path.split(separator: "/").last
         let folder = name.map { path[..<$0.startIndex] } ?? "/"

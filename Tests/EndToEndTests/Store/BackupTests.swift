@@ -112,6 +112,32 @@ extension SideBySideTests {
             }
         }
 
+        @Test func `a backup follows symbolic links, but not into a store`() throws {
+            #expect(try NodeProcess(flags: ["--store", store]).stop() == .exited(0))
+            let node = try NodeProcess("[registry]\nlease_seconds = 1\n")
+            let links = [
+                "first": "second", "second": file, "circle": "circle", "own": "store/registry.db",
+                "next": "store/registry.new.db",
+            ]
+            for (name, target) in links {
+                #expect(unsafe symlink(target, folder.path(of: name)) == 0)
+            }
+            let permanent = [("metadata", #"{"discovery.lease":"permanent"}"#)]
+            // At first the links lead to no file.
+            for count in 1...2 {
+                #expect(try node.register("h\(count)", permanent).code == 0)
+                #expect(try eventually { try backUp(node, to: folder.path(of: "first")).code == 0 })
+                #expect(try StoreFile.read(file).contents.stored?.rows.count == count)
+            }
+            for name in ["circle", "own", "next"] {
+                #expect(try backUp(node, to: folder.path(of: name)).code == 4)
+            }
+            for (name, target) in links {
+                let path = folder.path(of: name)
+                #expect(try FileManager.default.destinationOfSymbolicLink(atPath: path) == target)
+            }
+        }
+
         @Test func `a node that may lack records does not replace a backup`() throws {
             try folder.write("good.db", "the last good backup")
             let stopped = try NodeProcess()

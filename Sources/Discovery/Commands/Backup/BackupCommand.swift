@@ -56,7 +56,7 @@ struct BackupCommand: ClientCommand {
         let kept: String?
         let earlier = FileOwnership(of: file)
         do { kept = try Backup.write(stored, to: file) } catch { throw .broken("\(error)") }
-        if earlier?.give(to: file) == false {
+        if try earlier?.give(to: OutputFile(file).target) == false {
             throw .broken("\(file) is replaced, but its owner or group could not be kept")
         }
         if let kept {
