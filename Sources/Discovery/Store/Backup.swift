@@ -10,10 +10,12 @@ package enum Backup {
         package let unreadableCount: Int
         /// The name of the folder's former file; nil if there was none.
         package let kept: String?
+        /// The new name of the restored file; nil unless it was one of the `RefusedFiles`.
+        package let renamed: String?
 
-        fileprivate init(_ contents: Contents, kept: String?) {
+        fileprivate init(_ contents: Contents, kept: String?, renamed: String?) {
             (stored, unreadableCount) = (contents.stored, contents.unreadable.count)
-            self.kept = kept
+            (self.kept, self.renamed) = (kept, renamed)
         }
     }
 
@@ -85,7 +87,11 @@ package enum Backup {
             .replace(with: contents, keepingAs: "replaced", isCopy: false)
         WriteStamp(in: folder).remove()
         LossMarker(in: folder).remove()
-        return Outcome(contents, kept: kept)
+        do {
+            return Outcome(contents, kept: kept, renamed: try RefusedFiles.noteRestored(path))
+        } catch {
+            throw StoreError("\(path) is restored, but cannot be renamed: \(error)")
+        }
     }
 
     private static func read(_ path: String) throws(StoreError) -> Contents {

@@ -15,7 +15,17 @@ package enum RefusedFiles {
         }
     }
 
-    static func has(name: String) -> Bool {
+    /// Renames the file, if it is a refused store, so that it is no problem any more. Returns its
+    /// new name.
+    static func noteRestored(_ path: String) throws(StoreError) -> String? {
+        let refused = try Files.links(from: path).first {
+            StoreFolder.owns($0) && has(name: Files.name(of: $0))
+        }
+        guard let refused else { return nil }
+        return try StoreFolder.keep(refused, as: "restored")
+    }
+
+    private static func has(name: String) -> Bool {
         name.hasSuffix(".db") && prefixes.contains(where: name.hasPrefix)
     }
 }

@@ -188,7 +188,7 @@ package final class Store {
         try marker.create()
         stamp.remove()
         let isThere = ["", "-wal"].contains { Files.status(folder.file + $0) != nil }
-        let kept = isThere ? try folder.keep(as: label) : nil
+        let kept = isThere ? try StoreFolder.keep(folder.file, as: label) : nil
         (unreadable, identity, hasVanished) = ([], nil, false)
         return kept
     }

@@ -22,7 +22,7 @@ final class StoreFolder {
 
     /// Whether the path is that of a store's file, or of one that a store keeps.
     static func owns(_ path: String) -> Bool {
-        path.split(separator: "/").last?.hasPrefix("registry.") == true
+        Files.name(of: path).hasPrefix("registry.")
             && Files.status("\(Files.folder(of: path))/lock") != nil
     }
 
@@ -70,7 +70,7 @@ final class StoreFolder {
     ) throws(StoreError) -> String? {
         do { try foldLogIn() } catch { if isCopy, !error.isCorruption { throw error } }
         try StoreFile.create(successor, contents)
-        let kept = Files.status(file) == nil ? nil : try keep(as: label)
+        let kept = Files.status(file) == nil ? nil : try Self.keep(file, as: label)
         try Files.rename(successor, to: file)
         return kept
     }
@@ -85,7 +85,8 @@ final class StoreFolder {
 
     /// Renames the closed file to `registry.LABEL.db`. An earlier file of that name gets the next
     /// free number, like `registry.LABEL.2.db`.
-    func keep(as label: String) throws(StoreError) -> String {
+    static func keep(_ file: String, as label: String) throws(StoreError) -> String {
+        let path = Files.folder(of: file)
         func isTaken(_ name: String) -> Bool {
             ["", "-wal"].contains { Files.status("\(path)/\(name)\($0)") != nil }
         }
@@ -100,7 +101,7 @@ final class StoreFolder {
     }
 
     /// The log goes first: SQLite would apply one that is left behind to the next file.
-    private func move(_ old: String, to new: String) throws(StoreError) {
+    private static func move(_ old: String, to new: String) throws(StoreError) {
         for ending in ["-wal", ""] where Files.status(old + ending) != nil {
             try Files.rename(old + ending, to: new + ending)
         }

@@ -182,6 +182,42 @@ extension SideBySideTests {
             #expect(try Backup.write(later, to: kept) == nil, "the drain has ended")
         }
 
+        @Test(arguments: ["registry.outdated.db", "registry.outdated.2.db", "registry.foreign.db"])
+        func `a refused store is no problem once it is restored`(name: String) throws {
+            let node = try NodeProcess(flags: ["--store", store])
+            #expect(try node.register("h1").code == 0 && node.stop() == .exited(0))
+            try Store(folder: store) { _ in }.refuse(because: "it is old")
+            let refused = "\(store)/\(name)"
+            try Files.rename("\(store)/registry.outdated.db", to: refused)
+            let bytes = try Data(contentsOf: URL(filePath: refused))
+
+            // A copy outside of a store's folder keeps its name.
+            try bytes.write(to: folder.url.appending(path: name))
+            #expect(try restore(folder.path(of: name)).code == 0)
+            #expect(Backup.exists(folder.path(of: name)) && RefusedFiles.exist(in: store))
+
+            #expect(
+                try restore(refused).lines.last == "\(refused) is renamed to registry.restored.db")
+            #expect(!RefusedFiles.exist(in: store))
+            #expect(try Data(contentsOf: URL(filePath: "\(store)/registry.restored.db")) == bytes)
+            #expect(try NodeProcess(flags: ["--store", store]).hostnames() == ["h1"])
+        }
+
+        @Test(arguments: [SIGTERM, SIGKILL])
+        func `a store is restored into its own folder`(signal: Int32) throws {
+            let node = try NodeProcess("[cluster]\nname = \"old\"\n", flags: ["--store", store])
+            for host in ["h1", "h2"] { #expect(try node.register(host).code == 0) }
+            try node.waitUntilSaved()
+            #expect(node.stop(signal) != .none)
+            #expect(try restore("\(store)/registry.db").code == 0)
+            #expect(try Store(folder: store) { _ in }.head()?.isRestoredBackup == true)
+            let former = try StoreFile.read("\(store)/registry.replaced.db").contents.stored
+            #expect(former?.rows.count == 2)
+            let next = try NodeProcess("[cluster]\nname = \"new\"\n", flags: ["--store", store])
+            #expect(try next.hostnames() == ["h1", "h2"])
+            #expect(try next.metric("discovery_store_failures_total") == 0)
+        }
+
         @Test func `a file that is no whole backup changes nothing`() throws {
             let node = try NodeProcess(flags: ["--store", store])
             for host in 0..<200 { #expect(try node.register("h\(host)").code == 0) }

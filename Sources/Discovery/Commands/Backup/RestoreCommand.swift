@@ -12,7 +12,8 @@ struct RestoreCommand: ClientCommand {
         discussion: """
             Stop the node, run this command, and start the node again. The node passes the records \
             on to its peers. Where a peer has a newer record, the newer record wins. The former \
-            store stays in the folder under another name.
+            store stays in the folder under another name. If a node has refused the restored file, \
+            the command renames that file to registry.restored.db, which ends the node's problem.
 
             The file is a backup, or the registry.db of a stopped node, of this release or an \
             earlier release. If the file is older than ten minutes, the node restores everything \
@@ -38,6 +39,7 @@ struct RestoreCommand: ClientCommand {
         let isNew = !Backup.exists(store)
         do { outcome = try Backup.restore(file, into: store) } catch { throw .broken("\(error)") }
         var notes = outcome.kept.map { ["the former store is \(store)/\($0)"] } ?? []
+        if let name = outcome.renamed { notes.append("\(file) is renamed to \(name)") }
         if outcome.unreadableCount > 0 {
             notes.append(
                 "\(outcome.unreadableCount) rows are damaged or of a later release, "
