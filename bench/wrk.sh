@@ -34,8 +34,8 @@ names=(nginx) urls=("")
 for program; do
     log=$folder/${#urls[@]}.log
     printf '[registry]\nlease_seconds = 3600\n' >"$folder/node.toml"
-    taskset -c 0 "$program" serve --config "$folder/node.toml" --zone sh001 --env dev \
-        --listen 127.0.0.1:0 --admin '' --loops 1 2>"$log" &
+    XDG_STATE_HOME=$folder taskset -c 0 "$program" serve --config "$folder/node.toml" \
+        --zone sh001 --env dev --listen 127.0.0.1:0 --admin '' --loops 1 2>"$log" &
     until address=$(grep -osPm 1 'listening on \K[\d.:]+' "$log"); do
         kill -0 $! || { cat "$log" >&2 && exit 1; }
         sleep 0.1

@@ -31,6 +31,7 @@ def launch(bed: Testbed, node: Node) -> None:
         'env = { zone = "a", host = "a0", DeployEnv = "prod" }',
         f'httpServer = {{ addr = "127.0.0.1:{node.port}", loops = 1 }}',
         f'admin.listen = "127.0.0.1:{node.port + ADMIN_PORT_OFFSET}"',
+        f'store.folder = "{bed.folder / node.name}"',
         "registry.lease_seconds = 1800",
         "limits.memory_megabytes = 4096",
     ]))

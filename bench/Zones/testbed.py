@@ -111,6 +111,7 @@ class Testbed:
             f'httpServer = {{ addr = "0.0.0.0:{node.port}", loops = 1 }}',
             f'admin.listen = "127.0.0.1:{node.port + ADMIN_PORT_OFFSET}"',
             f'cluster = {{ advertise = "{node.address}", allow = ["10.79.0.0/30", "127.0.0.1"] }}',
+            f'store.folder = "{self.folder / node.name}"',
             f'checks.allow = ["{SERVICES}"]',
         ]))
         checked(LIBC.setns(node.namespace, NEW_NETWORK))

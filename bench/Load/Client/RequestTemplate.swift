@@ -112,12 +112,13 @@ struct Fleet {
     }
 
     /// Two addresses and a small metadata object.
-    func register(version: String = "1.0.0") -> RequestTemplate {
-        SDK.post(
+    func register(version: String = "1.0.0", isPermanent: Bool = false) -> RequestTemplate {
+        let lease = isPermanent ? "%2C%22discovery.lease%22%3A%22permanent%22" : ""
+        return SDK.post(
             "/discovery/register",
             form: "addrs=http%3A%2F%2F10.0.0.1%3A8000&addrs=grpc%3A%2F%2F10.0.0.1%3A9000"
                 + "&appid=\(appid)&env=dev&hostname=\(hostname)"
-                + "&metadata=%7B%22color%22%3A%22blue%22%2C%22weight%22%3A%2210%22%7D"
+                + "&metadata=%7B%22color%22%3A%22blue%22%2C%22weight%22%3A%2210%22\(lease)%7D"
                 + "&region=sh&status=1&version=\(version)&zone=\(zone)", token: token)
     }
 

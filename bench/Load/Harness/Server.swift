@@ -146,6 +146,25 @@ final class Server {
         try bench_load.residentBytes(of: process, atPeak: true)
     }
 
+    /// Stops the server, and returns what it has written to disks since its start.
+    func stopCountingWrittenBytes() throws -> Int {
+        var (before, after) = (rusage(), rusage())
+        unsafe getrusage(RUSAGE_CHILDREN.rawValue, &before)
+        try stop()
+        unsafe getrusage(RUSAGE_CHILDREN.rawValue, &after)
+        return (after.ru_oublock - before.ru_oublock) * 512
+    }
+
+    /// Returns when a node has all its writes in its store, and at once if it has no store.
+    func waitUntilStored() throws {
+        let (admin, start) = (try admin, now())
+        while try Gauge.sum(of: "discovery_store_unsaved", admin) > 0 {
+            guard now() - start < 120_000_000_000 else { throw BenchError("the store is behind") }
+            // A question costs the node as much as dozens of requests.
+            usleep(10_000)
+        }
+    }
+
     /// CPU time used so far, in nanoseconds.
     func cpuNanoseconds() -> Int64 {
         bench_cpu_nanoseconds(process)

@@ -112,6 +112,7 @@ extension Bench {
                 try Gauge.sum(of: "discovery_instances_permanent", admin) >= count * part / 20
             }
         }
+        try node.waitUntilStored()
         let time = Double(now() - start)
         // A second round reads the registry too, and so needs the most memory.
         try api.serve(pages)

@@ -37,6 +37,7 @@ extension Bench {
             guard now() - start < 120_000_000_000 else { throw BenchError("copies are missing") }
             usleep(50_000)
         }
+        try node.waitUntilStored()
         let time = Double(now() - start)
         let changes = try changeRows(perService: perService, from: consul.server, to: node)
         let rest = try restRow(of: mirror, at: consul.server)
