@@ -30,6 +30,8 @@ internal import Glibc
         guard let opened = unsafe handle else { throw StoreError("SQLite has no memory") }
         unsafe self.handle = opened
         if code != SQLITE_OK { throw failure(code) }
+        // A sort must not need room in a temporary folder.
+        try run("PRAGMA temp_store = MEMORY")
     }
 
     deinit { unsafe sqlite3_close(handle) }

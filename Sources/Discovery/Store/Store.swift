@@ -67,6 +67,12 @@ package final class Store {
         }
     }
 
+    /// Leaves a file that earlier releases can open.
+    deinit {
+        guard identity?.isIntact == true else { return }
+        do { try tables?.fold() } catch { report(.problem("\(error)")) }
+    }
+
     /// The last transaction without its rows and events, by which the node judges the store. Nil if
     /// there is nothing to judge.
     package func head() throws(StoreError) -> Transaction? {
@@ -143,7 +149,7 @@ package final class Store {
                 try marker.create()
                 remedy = .memory
             }
-            try tables.write(transaction, moving: unreadable)
+            try tables.append(transaction, moving: unreadable)
             stamp.set(to: transaction.time)
             unreadable = []
             identity?.noteWrite()
@@ -272,11 +278,12 @@ package final class Store {
     private func connect(_ folder: StoreFolder) throws(StoreError) -> Tables {
         let database = try Database(writing: folder.file)
         // FULL syncs the log at each commit. In exclusive mode SQLite needs no file of shared
-        // memory, so it can read while the disk is full.
+        // memory, so it can read while the disk is full. The log shrinks again after a fold.
         try database.run(
             """
             PRAGMA locking_mode = EXCLUSIVE;
             PRAGMA journal_mode = WAL;
+            PRAGMA journal_size_limit = \(8 << 20);
             PRAGMA synchronous = FULL
             """)
         guard let tables = try Tables(existingIn: database) else {

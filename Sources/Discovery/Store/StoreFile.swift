@@ -33,6 +33,6 @@ enum StoreFile {
     private static func fill(_ path: String, _ contents: Contents) throws(StoreError) {
         let database = try Database(writing: path)
         try database.run("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")
-        try Tables(creatingIn: database).write(contents.stored, moving: contents.unreadable)
+        try Tables(creatingIn: database).fill(with: contents)
     }
 }

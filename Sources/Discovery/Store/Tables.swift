@@ -22,9 +22,13 @@ struct UnreadableRow {
 }
 
 /// Reads the tables of one file in any format, and writes those of the current format.
-struct Tables {
+final class Tables {
     let database: Database
     let format: StoreFormat
+    private var hasJournal = false
+    /// The size of the rows and events that were appended since the last fold.
+    private var journalBytes = 0
+    private var statements: [String: Statement] = [:]
 
     /// Nil for a file without tables. Throws for a format of a later release.
     init?(existingIn database: Database) throws(StoreError) {
@@ -35,6 +39,7 @@ struct Tables {
             let kinds = "SELECT count(*) FROM pragma_table_info('records') WHERE name = 'kind'"
             number = try database.integer(kinds) == 0 ? 1 : 2
         }
+        if number == Journal.fileVersion { number = StoreFormat.v2.rawValue }
         guard let format = StoreFormat(rawValue: number) else {
             throw StoreError(
                 "the file has store format \(number), and this release reads up to format "
@@ -45,13 +50,16 @@ struct Tables {
             throw StoreError("the file lacks the table records", isCorruption: true)
         }
         (self.database, self.format) = (database, format)
+        hasJournal = try database.hasTable("journal")
     }
 
-    /// Adds what a salvaged file may lack. A file of an earlier format stays as it is.
+    /// Adds what a salvaged file may lack, and folds the journal of a killed node. A file of an
+    /// earlier format stays as it is.
     func complete() throws(StoreError) {
         guard format == .current else { return }
         try database.run(Self.sideTables)
-        if try database.integer("PRAGMA user_version") != 0 { return }
+        try fold()
+        if try database.integer("PRAGMA user_version") == format.rawValue { return }
         try database.run("PRAGMA user_version = \(format.rawValue)")
     }
 
@@ -81,11 +89,13 @@ struct Tables {
         }
     }
 
+    private var records: String { hasJournal ? Journal.foldedRecords : "records" }
+
     /// The rows of kinds that this release knows. Other rows are neither read nor changed, so the
     /// later release that wrote them finds them again.
-    private var knownRecords: String {
+    private func known(in table: String) -> String {
         let kinds = KeyKind.allCases.map { "\($0.rawValue)" }.joined(separator: ", ")
-        return format == .v1 ? "records" : "records WHERE kind IN (\(kinds))"
+        return format == .v1 ? table : "\(table) WHERE kind IN (\(kinds))"
     }
 
     // MARK: Reading
@@ -100,7 +110,7 @@ struct Tables {
         if let last, try last.step() {
             stored.time = WallTime(last.integer(at: 0) ?? 0)
             stored.missing = Int(last.integer(at: 1) ?? 0)
-        } else if try database.integer("SELECT EXISTS (SELECT 1 FROM records)") == 0 {
+        } else if try database.integer("SELECT EXISTS (SELECT 1 FROM \(records))") == 0 {
             return Contents()
         }
         try readLabel(into: &stored)
@@ -116,7 +126,7 @@ struct Tables {
         guard var stored = contents.stored else { return contents }
         var part = stored
         part.isContinued = true
-        let sources = takePart == nil ? [forCopy ? "records" : knownRecords] : rulesAndInstances
+        let sources = takePart == nil ? [forCopy ? records : known(in: records)] : rulesAndInstances
         for source in sources {
             try forEachRow(in: source, unreadable: &contents.unreadable) { row in
                 guard let takePart, row.key.isRule || row.record?.state != nil else {
@@ -139,15 +149,15 @@ struct Tables {
     /// Only for the current format.
     private var rulesAndInstances: [String] {
         let kind = KeyKind.instance.rawValue
-        return ["\(knownRecords) AND kind != \(kind)", "records WHERE kind = \(kind)"]
+        return ["\(known(in: records)) AND kind != \(kind)", "\(records) WHERE kind = \(kind)"]
     }
 
     /// An earlier release leaves the label behind when it writes, so the times must agree.
     private func readLabel(into stored: inout Transaction) throws(StoreError) {
         guard try database.hasTable("label") else { return }
+        let time = hasJournal ? Journal.labelTime : stored.time.nanoseconds
         let query = try database.prepare(
-            "SELECT cluster, env, forgotten, restored, unconfirmed FROM label "
-                + "WHERE time = \(stored.time.nanoseconds)")
+            "SELECT cluster, env, forgotten, restored, unconfirmed FROM label WHERE time = \(time)")
         guard try query.step() else { return }
         stored.isRestoredBackup = query.integer(at: 3) == 1
         stored.label = query.integer(at: 2).map {
@@ -179,10 +189,13 @@ struct Tables {
         }
     }
 
+    private static let lastSurplusEvent = "(SELECT max(id) FROM events) - \(Event.countMax)"
+
     private func events(unreadable: inout [UnreadableRow]) throws(StoreError) -> [Event] {
         if try !database.hasTable("events") { return [] }
         var events: [Event] = []
-        let query = try database.prepare("SELECT id, event FROM events ORDER BY id")
+        let query = try database.prepare(
+            "SELECT id, event FROM events WHERE id > \(Self.lastSurplusEvent) ORDER BY id")
         while try query.step() {
             let bytes = query.bytes(at: 1)
             do throws(Rejection) {
@@ -199,27 +212,65 @@ struct Tables {
 
     // MARK: Writing
 
-    /// Writes all or nothing. The unreadable rows move to their own table first, so that no write
-    /// replaces one.
-    func write(_ transaction: Transaction?, moving unreadable: [UnreadableRow]) throws(StoreError) {
-        precondition(format == .current, "a file of an earlier format is migrated first")
+    /// Fills a new file, which has no journal.
+    func fill(with contents: Contents) throws(StoreError) {
         try database.transaction { () throws(StoreError) in
-            for row in unreadable { try move(row) }
-            guard let transaction else { return }
-            if transaction.startsOver {
-                try database.run("DELETE FROM \(knownRecords); DELETE FROM events")
-            }
-            try write(transaction.rows)
-            try write(transaction.events)
-            let (time, missing) = (transaction.time, transaction.missing)
-            try database.run("REPLACE INTO last_write VALUES (1, \(time.nanoseconds), \(missing))")
-            try writeLabel(of: transaction)
+            for row in contents.unreadable { try move(row) }
+            guard var stored = contents.stored else { return }
+            stored.rows.removeAll { $0.record == nil }
+            stored.events = stored.events.suffix(Event.countMax)
+            _ = try write(stored, into: "records", labelTime: stored.time.nanoseconds)
         }
     }
 
-    private func writeLabel(of transaction: Transaction) throws(StoreError) {
-        let insertion = try database.prepare("REPLACE INTO label VALUES (1, ?, ?, ?, ?, ?, ?)")
+    /// Writes all or nothing. The unreadable rows move to their own table first, so that no write
+    /// replaces one. After an error, the file has to be opened again.
+    func append(_ transaction: Transaction, moving unreadable: [UnreadableRow]) throws(StoreError) {
+        precondition(format == .current, "a file of an earlier format is migrated first")
+        if journalBytes >= Journal.bytesMax { try fold() }
+        try database.transaction { () throws(StoreError) in
+            if !hasJournal { try database.run(Journal.creation) }
+            for row in unreadable { try move(row) }
+            if transaction.startsOver {
+                try database.run(
+                    "DELETE FROM \(known(in: "records")); DELETE FROM journal; DELETE FROM events")
+            }
+            journalBytes += try write(transaction, into: "journal", labelTime: Journal.labelTime)
+        }
+        hasJournal = true
+    }
+
+    /// Leaves a plain file of the current format, without its surplus of old events.
+    func fold() throws(StoreError) {
+        guard hasJournal else { return }
+        try database.transaction { () throws(StoreError) in
+            try database.run("DELETE FROM events WHERE id <= \(Self.lastSurplusEvent)")
+            try database.run(Journal.fold)
+        }
+        (hasJournal, journalBytes) = (false, 0)
+    }
+
+    /// Returns the size of the rows and events.
+    private func write(
+        _ transaction: Transaction, into table: String, labelTime: Int64
+    ) throws(StoreError) -> Int {
+        let size = try write(transaction.rows, into: table) + write(transaction.events)
+        let insertion = try statement("REPLACE INTO last_write VALUES (1, ?, ?)")
         insertion.bind(transaction.time.nanoseconds, at: 1)
+        insertion.bind(Int64(transaction.missing), at: 2)
+        try insertion.run()
+        try writeLabel(of: transaction, time: labelTime)
+        return size
+    }
+
+    private func writeLabel(of transaction: Transaction, time: Int64) throws(StoreError) {
+        // Unlike REPLACE, an update that changes nothing writes no page.
+        let insertion = try statement(
+            """
+            INSERT INTO label VALUES (1, ?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT DO UPDATE
+            SET (time, cluster, env, forgotten, restored, unconfirmed) = (?1, ?2, ?3, ?4, ?5, ?6)
+            """)
+        insertion.bind(time, at: 1)
         insertion.bind(Array((transaction.label?.cluster ?? "").utf8), at: 2)
         insertion.bind(Array((transaction.label?.env ?? "").utf8), at: 3)
         insertion.bind(transaction.label?.forgottenUntil.rawValue, at: 4)
@@ -228,37 +279,40 @@ struct Tables {
         try insertion.run()
     }
 
-    private func write(_ rows: [Transaction.Row]) throws(StoreError) {
-        if rows.isEmpty { return }
-        let insertion = try database.prepare(
-            "REPLACE INTO records (key, heard, record, kind) VALUES (?, ?, ?, ?)")
-        let deletion = try database.prepare(Self.recordDeletion)
+    private func write(_ rows: [Transaction.Row], into table: String) throws(StoreError) -> Int {
+        let insertion = try statement(
+            "REPLACE INTO \(table) (key, heard, record, kind) VALUES (?, ?, ?, ?)")
+        var size = 0
         for row in rows {
-            guard let record = row.record else {
-                deletion.bind(row.key.packed, at: 1)
-                try deletion.run()
-                continue
-            }
             insertion.bind(row.heard?.nanoseconds, at: 2)
             insertion.bind(Int64(KeyKind(of: row.key).rawValue), at: 4)
-            let bytes = StoredRecord.bytes(of: record)
+            let bytes = row.record.map(StoredRecord.bytes)
+            size += row.key.packed.count + (bytes?.count ?? 0)
             try insertion.lend(row.key.packed, at: 1) { () throws(StoreError) in
+                guard let bytes else { return try insertion.run() }
                 try insertion.lend(bytes, at: 3, to: insertion.run)
             }
         }
+        return size
     }
 
-    private static let recordDeletion = "DELETE FROM records WHERE key = ?"
-
-    /// Adds the events, and drops the oldest ones if there are too many.
-    private func write(_ events: [Event]) throws(StoreError) {
-        if events.isEmpty { return }
-        let insertion = try database.prepare("INSERT INTO events (event) VALUES (?)")
+    private func write(_ events: [Event]) throws(StoreError) -> Int {
+        let insertion = try statement("INSERT INTO events (event) VALUES (?)")
+        var size = 0
         for event in events {
-            try insertion.lend(StoredEvent.bytes(of: event), at: 1, to: insertion.run)
+            let bytes = StoredEvent.bytes(of: event)
+            size += bytes.count
+            try insertion.lend(bytes, at: 1, to: insertion.run)
         }
-        let surplus = "(SELECT max(id) FROM events) - \(Event.countMax)"
-        try database.run("DELETE FROM events WHERE id <= \(surplus)")
+        return size
+    }
+
+    /// Prepares the statement only once.
+    private func statement(_ sql: String) throws(StoreError) -> Statement {
+        if let statement = statements[sql] { return statement }
+        let statement = try database.prepare(sql)
+        statements[sql] = statement
+        return statement
     }
 
     private func move(_ row: UnreadableRow) throws(StoreError) {
@@ -277,7 +331,7 @@ struct Tables {
         case .record(let key, let heard):
             insertion.bind(key, at: 1)
             insertion.bind(heard?.nanoseconds, at: 2)
-            let deletion = try database.prepare(Self.recordDeletion)
+            let deletion = try database.prepare("DELETE FROM records WHERE key = ?")
             deletion.bind(key, at: 1)
             try deletion.run()
         case .event(let id): try database.run("DELETE FROM events WHERE id = \(id)")

@@ -191,11 +191,94 @@ import Testing
         let live = try TemporaryFolder()
         let store = try Store(folder: live.path) { _ in }
         #expect(try store.write(try transaction(1, 2, 3)) == .synced)
+        try copyFiles(of: live)
+        withExtendedLifetime(store) {}
+    }
+
+    private func copyFiles(of live: TemporaryFolder) throws {
         for name in ["registry.db", "registry.db-wal"] {
             try FileManager.default.copyItem(
                 atPath: live.path(of: name), toPath: folder.path(of: name))
         }
+    }
+
+    /// Leaves the folder as a killed node does whose journal changes, deletes and adds rows.
+    private func leaveJournal(startingOver: Bool = false) throws -> Transaction {
+        let live = try TemporaryFolder()
+        try StoreFile.create(live.path(of: "registry.db"), Contents(stored: transaction(1, 2, 3)))
+        let store = try Store(folder: live.path) { _ in }
+        var (first, last) = (try transaction(2, 3, 4, 5), try transaction(2, 3, 4, 5))
+        for index in [0, 1] { first.rows[index].record = nil }
+        for index in [0, 3] { last.rows[index].record = nil }
+        last.rows[2].heard = 4
+        (last.time, last.startsOver) = (7, startingOver)
+        last.label = .init(cluster: "shop", env: "dev", forgottenUntil: 3)
+        for each in [first, try transaction(6), last] { #expect(try store.write(each) == .synced) }
+        try copyFiles(of: live)
         withExtendedLifetime(store) {}
+        last.rows = try transaction(1).rows + last.rows[1...2] + transaction(6).rows
+        if startingOver { last.rows = Array(last.rows[1...2]) }
+        return last
+    }
+
+    private func expect(_ stored: Transaction?, equals expected: Transaction) {
+        let rows = stored?.rows.sorted { $0.key.packed.lexicographicallyPrecedes($1.key.packed) }
+        #expect(rows?.map(\.record) == expected.rows.map(\.record))
+        #expect(rows?.map(\.heard) == expected.rows.map(\.heard))
+        #expect(stored?.time == expected.time && stored?.label == expected.label)
+    }
+
+    private var isPlainFormat2: Bool {
+        get throws {
+            try column("PRAGMA user_version") == [Array("2".utf8)]
+                && column("SELECT name FROM sqlite_master WHERE name = 'journal'").isEmpty
+                && column("SELECT time FROM label") == column("SELECT time FROM last_write")
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `every reader sees the journal of a killed node`(startsOver: Bool) throws {
+        let expected = try leaveJournal(startingOver: startsOver)
+        #expect(try column("PRAGMA user_version") == [Array("3".utf8)], "1.6 refuses the file")
+        expect(try StoreFile.read(file).contents.stored, equals: expected)
+        let other = try TemporaryFolder()
+        expect(try Backup.restore(file, into: other.path).stored, equals: expected)
+        expect(try open().load { _ in }, equals: expected)
+        #expect(try isPlainFormat2 && notes.isEmpty)
+    }
+
+    @Test func `a journal that was loaded from a dump is read`() throws {
+        let expected = try leaveJournal()
+        try Database(writing: file).run("PRAGMA user_version = 0")
+        expect(try StoreFile.read(file).contents.stored, equals: expected)
+        expect(try open().load(), equals: expected)
+    }
+
+    @Test func `a damaged row of the journal does not bring back the earlier record`() throws {
+        _ = try leaveJournal()
+        try Database(writing: file).run("UPDATE journal SET record = x'0bad' WHERE id = 7")
+        #expect(try StoreFile.read(file).contents.stored?.rows.count == 3)
+        #expect(try open().load()?.rows.count == 3)
+        #expect(notes.count { "\($0)".contains("left out: 1") } == 1)
+    }
+
+    @Test func `a closed store has no journal`() throws {
+        #expect(try open().write(try transaction(1, 2)) == .synced)
+        #expect(try isPlainFormat2 && column("SELECT key FROM records").count == 2)
+    }
+
+    @Test func `a large journal is folded while the store runs`() throws {
+        let live = try TemporaryFolder()
+        let store = try Store(folder: live.path) { _ in }
+        let large = try transaction(20_000)
+        let size = StoredRecord.bytes(of: try #require(large.rows[0].record)).count
+        for _ in 0...Journal.bytesMax / size { #expect(try store.write(large) == .synced) }
+        #expect(try store.write(try transaction(1)) == .synced)
+        try copyFiles(of: live)
+        withExtendedLifetime(store) {}
+        #expect(try column("SELECT key FROM records") == [large.rows[0].key.packed])
+        #expect(try column("SELECT key FROM journal").count <= 2)
+        #expect(try open().load()?.rows.count == 2)
     }
 
     /// A file and its log cannot be renamed in one step, and a crash between the two loses the log.

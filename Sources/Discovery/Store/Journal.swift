@@ -1,0 +1,45 @@
+internal import DiscoveryWire
+
+/// The table to which a running node appends its rows. In `records`, each row of a transaction
+/// would rewrite a page of its own. A fold moves many rows there at once, in the order of the keys.
+///
+/// Only the file of a running or killed node has this table. A row without a record is a deletion.
+enum Journal {
+    /// The `user_version` of a file of format 2 that has the table. Releases before 2.0 would
+    /// overlook the table, and refuse this number.
+    static let fileVersion: Int64 = 3
+    /// Some 60,000 registrations with their events. A fold sorts the rows in memory, and writes
+    /// wait for it.
+    static let bytesMax = 20 << 20
+    /// The label has this time until the fold, so that its page changes only with its content.
+    static let labelTime: Int64 = 0
+
+    static let creation = """
+        CREATE TABLE journal
+            (id INTEGER PRIMARY KEY, key BLOB NOT NULL, heard INTEGER, record BLOB,
+             kind INTEGER NOT NULL);
+        PRAGMA user_version = \(fileVersion)
+        """
+
+    /// The last row of each key, unless that is a deletion. SQLite takes the other columns from the
+    /// row with the largest id.
+    private static let newestRows = """
+        SELECT key, heard, record, kind
+        FROM (SELECT key, heard, record, kind, max(id) FROM journal GROUP BY key)
+        WHERE record IS NOT NULL
+        """
+
+    static let fold = """
+        DELETE FROM records WHERE key IN (SELECT key FROM journal WHERE record IS NULL);
+        REPLACE INTO records (key, heard, record, kind) \(newestRows);
+        DROP TABLE journal;
+        UPDATE label SET time = last_write.time FROM last_write;
+        PRAGMA user_version = \(StoreFormat.current.rawValue)
+        """
+
+    /// What `records` would hold after a fold, for a reader that cannot write.
+    static let foldedRecords = """
+        (SELECT key, heard, record, kind FROM records WHERE key NOT IN (SELECT key FROM journal)
+         UNION ALL \(newestRows))
+        """
+}
