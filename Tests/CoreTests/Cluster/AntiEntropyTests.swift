@@ -248,7 +248,7 @@ struct AntiEntropyTests {
             case .compare:
                 return .answered(.digests(Array(repeating: 7, count: 16), isComplete: true))
             case .entries(let entries):
-                var differences = differences
+                var differences = entries.buckets.isEmpty ? Differences() : differences
                 differences.bucketCount = entries.buckets.count
                 return .answered(.entries(differences))
             }

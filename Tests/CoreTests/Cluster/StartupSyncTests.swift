@@ -102,6 +102,8 @@ struct StartupSyncTests {
         start.answer("d2", told("last"))
         #expect(!start.node.takeJoined(), "most of it is not merged yet")
         start.wait(0)
+        #expect(start.parts("d2") == [[]] && !start.node.takeJoined(), "tombstones come last")
+        start.answer("d2", told())
         #expect(start.node.takeJoined())
         #expect(start.node.node.instanceCount == 2_001)
     }

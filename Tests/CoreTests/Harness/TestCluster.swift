@@ -265,8 +265,9 @@ final class TestCluster {
             return reply(.notAdmitted("code -403"), from: id, at: callee.now.wall, to: call, caller)
         }
         guard let answer = callee.answer(call.exchange) else {
-            if callee.isWaiting { return fail(call, "not ready", caller) }
-            return reply(.refused("no answer"), from: id, at: callee.now.wall, to: call, caller)
+            let outcome: PeerReply.Outcome =
+                callee.isWaiting ? .failed("not ready") : .refused("no answer")
+            return reply(outcome, from: id, at: callee.now.wall, to: call, caller)
         }
         replies.append(answer)
         // The answer may be lost on the way back.

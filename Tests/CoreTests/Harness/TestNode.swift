@@ -241,17 +241,18 @@ final class TestNode {
 
     // MARK: Other nodes
 
-    /// A starting node asks for the states of checks last. Has `peer` respond that it knows none,
-    /// and returns the other calls.
+    /// A starting node asks for the states of checks and for tombstones last. Has `peer` respond
+    /// that it knows none, and returns the other calls.
     func takeCalls(answeringChecksAs peer: NodeID) -> [PeerCall] {
-        let question = Exchange.entries(
-            Entries(buckets: [UInt16(node.settings.cluster.buckets + 1)]))
-        let calls = takeCalls()
-        for call in calls where call.exchange == question {
-            guard let outcome = Recorder.agree(question) else { continue }
+        let checks = [UInt16(node.settings.cluster.buckets + 1)]
+        return takeCalls().flatMap { call -> [PeerCall] in
+            guard case .entries(let entries) = call.exchange,
+                entries.buckets == checks || entries.tombstonesAfter != nil,
+                let outcome = Recorder.agree(call.exchange)
+            else { return [call] }
             send { _, _ in .peerReplied(call.id, PeerReply(node: peer, outcome: outcome)) }
+            return takeCalls(answeringChecksAs: peer)
         }
-        return calls.filter { $0.exchange != question } + takeCalls()
     }
 
     /// What the node answers to another one.

@@ -6,11 +6,11 @@ import Testing
 @Suite struct DurableWriteTests {
     private let cluster = TestCluster()
 
-    /// The store has finished its first transaction.
+    /// The store has finished its first transactions.
     private func start(seeds: [String] = [], hasStore: Bool = true) -> TestNode {
         let node = cluster.start("d1", seeds: seeds) { $0.hasStore = hasStore }
         cluster.wait(TimeSpan.second)
-        sync(node)
+        for _ in 0..<2 { sync(node) }
         return node
     }
 

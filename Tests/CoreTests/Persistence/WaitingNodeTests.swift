@@ -78,6 +78,13 @@ import Testing
         #expect(node.verdicts == [.load])
     }
 
+    @Test func `a starting node does not take the time from a waiting one`() {
+        let (seeds, slow) = (["d1", "d2"], -400 * TimeSpan.day)
+        cluster.start("d2", seeds: seeds + ["d3"], skew: slow, stored: old)
+        let node = start("d1", cluster.store(days: 0, []), seeds: seeds)
+        #expect(!node.notes.contains { if case .clockCorrected = $0 { true } else { false } })
+    }
+
     @Test func `the time of the wait does not count as time in service`() {
         let node = start("d3", old, seeds: ["d1"]) { $0.startupProtection = TimeSpan.minute }
         cluster.wait(10 * TimeSpan.minute)

@@ -60,9 +60,9 @@ extension SideBySideTests {
                 settings(seed: dead.address), flags: ["--listen", own.address], waits: false)
             #expect(eventually(within: 20) { node.child.errors.text.contains("waits for its") })
             let client = try HTTPClient(port: own.number)
-            #expect(
-                try client.exchange(HTTPRequest.get(NodeProcess.fetch("demo.app"))).code == -500)
-            for path in ["catalog/services", "agent/services", "status/leader"] {
+            let fetch = HTTPRequest.get(NodeProcess.fetch("demo.app"))
+            #expect(try client.exchange(fetch).code == -500)
+            for path in ["catalog/services", "agent/services", "health/service/demo.app"] {
                 #expect(try client.exchange(HTTPRequest.get("/v1/\(path)")).status == 503)
             }
             #expect(try node.adminPage("/livez").status == 200)

@@ -79,7 +79,6 @@ extension Cluster {
     ) -> Contact? {
         guard let peer = peers.firstIndex(where: { $0.awaits(call) }) else { return nil }
         var contact = Contact(peer: PeerIndex(index: peer))
-        takeTime(reply.wall, of: peer, in: &step)
         func giveUp(_ reason: String, as objection: Peer.Objection? = nil) {
             // Partly random, so that nodes that have lost the same peer do not all call it at once.
             let delay = step.random.jittered(peers[peer].link.retryDelay(settings), downTo: 50)
@@ -103,6 +102,7 @@ extension Cluster {
         case .refused(let reason) where reply.node != id && peers[peer].hasNoContent(call):
             giveUp(reason, as: .notUnderstood)
         case .notAdmitted, .refused, .answered:
+            takeTime(reply.wall, of: peer, in: &step)
             takeLinkReport(of: reply, by: peer, registry, in: &step)
             let wasSteady = peers[peer].link.isSteady
             contact.transition = peers[peer].answered(as: reply.node, own: id, at: step.now)
@@ -114,7 +114,7 @@ extension Cluster {
     }
 
     private mutating func takeTime(_ wall: WallTime?, of peer: Int, in step: inout Step) {
-        // Two nodes that wait for each other would swap their clocks.
+        // Only a node in service tells the time: a waiting node's clock may be wrong since boot.
         guard let wall, hasStarted else { return }
         let offset = wall - WallTime(step.now.nanoseconds)
         let change = offset.subtractingSaturated(peers[peer].clockOffset ?? .min)

@@ -23,7 +23,13 @@ extension Cluster {
             && !peers.contains { $0.isReachable && $0.past?.hasHistory == true }
     }
 
-    mutating func setAsking(_ isAsking: Bool) { startupSync = isAsking ? .asking : .notBegun }
+    mutating func askSeeds() { startupSync = .asking }
+
+    /// The responses that are still to come are dropped.
+    mutating func stopAsking() {
+        startupSync = .notBegun
+        for peer in peers.indices { peers[peer].sync = nil }
+    }
 
     mutating func noteTombstonesKnown(until version: RecordVersion) {
         tombstonesAfter = tombstonesAfter.map { max($0, version) }

@@ -16,12 +16,13 @@ extension Node {
         guard let inquiry = restoration.inquiry else { return }
         let isTimeOver = inquiry.deadline <= step.now
         let verdict = verdict(on: inquiry.store, isTimeOver: isTimeOver, at: step.wall)
-        cluster.setAsking(verdict == .wait)
         guard verdict == .wait else {
             restoration.inquiry = nil
+            cluster.stopAsking()
             restartTimers(at: step.moment)
             return step.effects.append(.judged(verdict))
         }
+        cluster.askSeeds()
         restoration.inquiry?.nextLook = step.now + TimeSpan.second
         // Where the first calls settle the matter, clients never find an open port that refuses.
         guard !restoration.isWaiting, isTimeOver || cluster.hearing.pending == 0 else { return }

@@ -79,9 +79,10 @@ enum Backstory {
     }
 
     private static func row(of key: InstanceKey, at time: WallTime) -> Transaction.Row {
-        // Without an address, no node probes the instance.
+        // Without a port, no node probes the instance.
         let content = InstanceContent(
-            region: [], version: [], addrs: [], metadata: Profile(isPermanent: true).declared)
+            region: [], version: [], addrs: [Array("unix:///run/db".utf8)],
+            metadata: Profile(isPermanent: true).declared)
         guard let content else { preconditionFailure("the content is short") }
         let state = Record.State(content: content, status: .up, registered: time, upSince: time)
         let record = Record(key: key, version: RecordVersion(at: time), kind: .instance(state))

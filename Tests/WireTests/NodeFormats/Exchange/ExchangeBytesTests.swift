@@ -65,6 +65,7 @@ import Testing
         (reply.wanted, reply.refused) = ([1, 2], [Self.key])
         reply.heard = [.init(renewal: 3, age: TimeSpan.millisecond)]
         reply.newer = [Self.record(.cancelled)]
+        reply.past = Past(forgottenUntil: 7, hasHistory: true)
         var differences = Differences()
         (differences.bucketCount, differences.wanted) = (2, [Self.key])
         differences.records = [Self.record(.evicted)]
@@ -73,12 +74,12 @@ import Testing
             author: ClientIdentity(address: "a"),
             age: 5, text: [0x74])
         let table: [(ExchangeReply, [UInt8])] = [
-            (.changes(ChangesReply()), Bytes.hex("02 0a00")),
+            (.changes(ChangesReply()), Bytes.hex("02 0a0b 51 0000000000000000 6001")),
             (
                 .changes(reply),
                 Bytes.hex(
-                    "02 0a37 0a020102 1204 08031001 1a1d", Self.recordHead, "3200 220c",
-                    Self.keyField)
+                    "02 0a40 0a020102 1204 08031001 1a1d", Self.recordHead, "3200 220c",
+                    Self.keyField, "51", Self.seven)
             ),
             (.same(isComplete: true), Bytes.hex("02 1202 0801")),
             (.digests([7], isComplete: false), Bytes.hex("02 1a0c 0800 1208", Self.seven)),
