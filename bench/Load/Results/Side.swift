@@ -31,7 +31,7 @@ struct Side {
             usleep(Self.pauseMicroseconds)
             return servers.cpuNanoseconds
         }
-        var (cpu, asked) = (server.cpuNanoseconds(), Int64(0))
+        var (cpu, asked, vainQuestions) = (server.cpuNanoseconds(), Int64(0), Int64(0))
         try Waiters.wait("\(server.name) to finish its work") {
             let before = cpu
             usleep(Self.settleMicroseconds)
@@ -41,12 +41,14 @@ struct Side {
             guard cpu - before < Self.idleNanoseconds, cpu - asked > Self.idleNanoseconds else {
                 return false
             }
-            if try isSettled() { return true }
+            let isDone = try isSettled()
             usleep(Self.settleMicroseconds)
             asked = server.cpuNanoseconds()
-            return false
+            if !isDone { vainQuestions += 1 }
+            return isDone
         }
-        return cpu
+        // The last question has met an idle server, and so shows what each earlier one has cost.
+        return cpu - vainQuestions * (asked - cpu)
     }
 }
 
