@@ -10,7 +10,9 @@ enum Journal {
     static let fileVersion: Int64 = 3
     /// Some 60,000 registrations with their events. A fold sorts the rows in memory, and writes
     /// wait for it.
-    static let bytesMax = 20 << 20
+    static let bytesMax = 32 << 20
+    /// Each row counts so much more than its size, because a small row also has its page to write.
+    static let rowBytes = 200
     /// The label has this time until the fold, so that its page changes only with its content.
     static let labelTime: Int64 = 0
 

@@ -287,7 +287,7 @@ final class Tables {
             insertion.bind(row.heard?.nanoseconds, at: 2)
             insertion.bind(Int64(KeyKind(of: row.key).rawValue), at: 4)
             let bytes = row.record.map(StoredRecord.bytes)
-            size += row.key.packed.count + (bytes?.count ?? 0)
+            size += Journal.rowBytes + row.key.packed.count + (bytes?.count ?? 0)
             try insertion.lend(row.key.packed, at: 1) { () throws(StoreError) in
                 guard let bytes else { return try insertion.run() }
                 try insertion.lend(bytes, at: 3, to: insertion.run)
