@@ -8,9 +8,9 @@ enum Journal {
     /// The `user_version` of a file of format 2 that has the table. Releases before 2.0 would
     /// overlook the table, and refuse this number.
     static let fileVersion: Int64 = 3
-    /// Some 60,000 registrations with their events. A fold sorts the rows in memory, and writes
+    /// Some 55,000 registrations with their events. A fold sorts the rows in memory, and writes
     /// wait for it.
-    static let bytesMax = 32 << 20
+    static let bytesMax = 28 << 20
     /// Each row counts so much more than its size, because a small row also has its page to write.
     static let rowBytes = 200
     /// The label has this time until the fold, so that its page changes only with its content.
