@@ -42,6 +42,9 @@ final class StoreWriter: Sendable {
     /// Beside a busy node, the store asks for a pause of 19 times its processor time, so it takes a
     /// twentieth of a core as long as that is enough.
     private static let pauseFactor: Int64 = 19
+    /// After a transaction with fewer rows, further changes gather for a moment to share a sync.
+    private static let fewRows = 500
+    private static let gatheringTime = 50 * TimeSpan.millisecond
 
     private static let partsWaitingMax = 4
     private static let closingTime = DispatchTimeInterval.seconds(8)
@@ -190,7 +193,9 @@ final class StoreWriter: Sendable {
         defer { health.write.end() }
         do throws(StoreError) {
             guard state.withLock({ $0.hasStarted }), try advance(inParts: false) else { return }
-            let mayMark = state.withLock { $0.pending?.startsOver == true }
+            let (mayMark, rowCount) = state.withLock {
+                ($0.pending?.startsOver == true, $0.pending?.rows.count ?? 0)
+            }
             let start = ProcessorUse.now
             let written = try state.withLock { state throws(StoreError) -> Store.Written? in
                 guard let pending = state.pending else { return nil }
@@ -202,8 +207,10 @@ final class StoreWriter: Sendable {
             health.succeeded()
             if mayMark || written == .emptied || health.isLost { lookForMarker() }
             let use = ProcessorUse.now - start
-            let pause = use.others > use.wall / 2 ? use.own * StoreWriter.pauseFactor : 0
-            say(.saved(isEmpty: written == .emptied, pause: TimeSpan(nanoseconds: pause)))
+            let rest = use.others > use.wall / 2 ? use.own * StoreWriter.pauseFactor : 0
+            let gathering = rowCount < StoreWriter.fewRows ? StoreWriter.gatheringTime : .zero
+            let pause = max(TimeSpan(nanoseconds: rest), gathering)
+            say(.saved(isEmpty: written == .emptied, pause: pause))
         } catch {
             health.failed(error)
             say(.storeFailed)
