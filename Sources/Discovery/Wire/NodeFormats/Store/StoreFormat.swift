@@ -1,7 +1,7 @@
 /// The layout of a store's file. Counted apart from the versions of the replication protocol.
 ///
 /// Format 2 takes further fields, kinds of records and tables without a new number, because its
-/// readers leave alone what they do not know.
+/// readers leave alone what they do not know. The number 3 is taken: see `Journal.fileVersion`.
 package enum StoreFormat: Int64, CaseIterable, Sendable {
     /// Fixed fields. A node only reads this format, and migrates it.
     case v1 = 1
