@@ -13,7 +13,12 @@ import Testing
 
         func see(_ observation: Observation, _ world: World) -> String? {
             guard world.phase == .settled, case .sent(_, let call) = observation else { return nil }
-            requests[Signature.name(call.request), default: 0] += 1
+            var name = Signature.name(call.request)
+            if case .exchange(.entries(let entries)) = call.request, entries.tombstonesAfter != nil
+            {
+                name = "tombstones"
+            }
+            requests[name, default: 0] += 1
             requests["records", default: 0] += LoopChecker.writes(of: call.request).count
             return nil
         }
@@ -40,6 +45,8 @@ import Testing
         }
         #expect(traffic.requests["compare", default: 0] > 10)
         #expect(traffic.requests["entries"] == nil && traffic.requests["records"] == 0)
+        // A node copies the tombstones once, when its first peer gets history.
+        #expect(traffic.requests["tombstones", default: 0] < world.hosts.count)
     }
 
     @Test func `no seed with mixed releases loses a drain`() {
