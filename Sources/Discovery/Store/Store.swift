@@ -38,6 +38,7 @@ package final class Store {
         case problem(String)
         /// The node starts without the records of the kept file.
         case lost(cause: String, keptAs: String?)
+        case refused(cause: String, keptAs: String)
         /// The node starts without some of the file's records.
         case incomplete(cause: String)
     }
@@ -103,7 +104,9 @@ package final class Store {
 
     /// Keeps the file whole under another name, and begins a new one.
     package func refuse(because cause: String) throws(StoreError) {
-        try lose(as: RefusedFiles.label, because: cause)
+        let kept = try setAside(as: RefusedFiles.label)
+        remedy = .peer
+        report(.refused(cause: cause, keptAs: kept ?? "nothing"))
     }
 
     /// Nil if the file is corrupt, and has been set aside.

@@ -237,7 +237,8 @@ private func leases(slots: UInt32) -> Leases {
         let found = PeerReply(node: NodeID(2), outcome: .answered(.later))
         _ = cluster.receive(found, to: cluster.lastCall, records.registry, in: &now)
         now.effects = []
-        _ = cluster.replicate([key("a")], as: .registration, .needless, for: RequestID(9), in: &now)
+        let write = AckTracker.Write(request: RequestID(9), storage: .needless)
+        _ = cluster.replicate([key("a")], as: .registration, for: write, in: &now)
         cluster.sendBatch(to: peer, records, in: &now)
         #expect(cluster.waitingWrites == 1 && now.effects.count == 1)
         let failure = PeerReply(outcome: .failed("cut"))

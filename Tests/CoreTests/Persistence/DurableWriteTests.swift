@@ -51,6 +51,21 @@ import Testing
         #expect(isStored(second, at: node) == true)
     }
 
+    @Test(arguments: [true, false])
+    func `a repeated deregistration waits for the first one`(isByID: Bool) {
+        let node = start()
+        _ = register("db", at: node)
+        sync(node)
+        let first = node.cancelling("db")
+        let second = node.send { id, batch in
+            .requested(id, .cancel(Cancellation(key: batch.store(isByID ? [] : key("db").packed))))
+        }
+        #expect(node.take(second) == nil)
+        for _ in 0..<2 { sync(node) }
+        #expect(node.take(first)?.code == 0 && node.take(second)?.code == (isByID ? 0 : -404))
+        #expect(node.cancel("db")?.code == -404)
+    }
+
     @Test func `writes share a sync, and each is written once`() {
         let node = start()
         let requests = (0..<2_000).map { register("db\($0)", at: node) }

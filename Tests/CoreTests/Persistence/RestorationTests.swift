@@ -154,7 +154,7 @@ import Testing
         let second = cluster.start("d2", seeds: ["d1", "d2"]) { $0.hasStore = true }
         second.send { _, _ in .storeLost(true) }
         cluster.wait(20 * TimeSpan.second)
-        cluster.start("d1", seeds: ["d1", "d2", "d3"]) { $0.hasStore = hasStore }
+        start("d1", nil, hasStore: hasStore)
         cluster.wait(4 * TimeSpan.minute)
         second.send { _, _ in .saved(isEmpty: false) }
         #expect(second.saves.last?.isCaughtUp == false)

@@ -51,11 +51,16 @@ import Testing
         #expect(late.verdicts.isEmpty && late.node.facts(at: late.now).awaitedSeeds == ["d2"])
     }
 
-    @Test func `a cluster that has begun empty vouches once its seeds have met`() {
-        for address in ["d1", "d2"] { start(address, nil, seeds: ["d1", "d2"]) }
-        cluster.wait(2 * TimeSpan.minute)
+    @Test func `an empty seed gains no say by a restart`() throws {
+        let saved = try #require(start("d1", nil).saves.last)
+        cluster.kill("d1")
+        start("d1", saved)
+        #expect(start("d3", old).verdicts.isEmpty)
+    }
+
+    @Test func `a new cluster vouches once most of its seeds have met`() {
+        for address in ["d1", "d2"] { start(address, nil) }
         cluster.kill("d2")
-        cluster.wait(TimeSpan.minute)
         #expect(start("d3", old).verdicts == [.load])
     }
 

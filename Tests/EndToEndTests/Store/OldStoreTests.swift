@@ -48,6 +48,14 @@ extension SideBySideTests {
             #expect(try NodeProcess(settings(name: "prod")).hostnames() == ["old"])
         }
 
+        @Test func `a new name in the file is a problem before it stops a start`() throws {
+            let node = try NodeProcess(settings(name: "staging"))
+            try node.change(settings: settings(name: "prod"))
+            #expect(try eventually(within: 20) { try has(node, "cannot_start") })
+            try node.change(settings: settings())
+            #expect(try eventually(within: 20) { try !has(node, "cannot_start") })
+        }
+
         @Test func `a node that runs alone never waits`() throws {
             try makeStore(days: 40)
             #expect(try NodeProcess(settings()).hostnames() == ["old"])
@@ -62,7 +70,7 @@ extension SideBySideTests {
             let client = try HTTPClient(port: own.number)
             let fetch = HTTPRequest.get(NodeProcess.fetch("demo.app"))
             #expect(try client.exchange(fetch).code == -500)
-            for path in ["catalog/services", "agent/services", "health/service/demo.app"] {
+            for path in ["catalog/services", "agent/services", "status/leader"] {
                 #expect(try client.exchange(HTTPRequest.get("/v1/\(path)")).status == 503)
             }
             #expect(try node.adminPage("/livez").status == 200)
@@ -70,6 +78,17 @@ extension SideBySideTests {
             #expect(try node.adminPage("/metrics").text.contains("store_waiting"))
             let status = try Command.run(["status", "--server", own.address])
             #expect(status.code == 1 && status.output.contains("waits for \(dead.address)"))
+            #expect(try node.adminPage("/ui/overview").text.contains("store_waiting"))
+            let agent = try ReservedPort()
+            let forward = try ChildProcess(
+                ChildProcess.discovery(),
+                ["forward", "--server", own.address, "--listen", agent.address])
+            let renewal = HTTPRequest.post("/discovery/renew", Form.key("old"))
+            #expect(
+                eventually(within: 20) {
+                    (try? HTTPClient(port: agent.number).exchange(renewal).code) == 0
+                        && forward.errors.text.contains("programs get the last lists")
+                })
             _ = try node.reload(settings())
             try node.waitUntilListening()
             #expect(try node.hostnames() == ["old"])

@@ -94,6 +94,8 @@ extension SideBySideTests {
             let reply = try node.register("h1", [("metadata", #"{"discovery.lease":"permanent"}"#)])
             #expect(try reply.code == 0 && reply.text.contains(#""stored":false"#))
             #expect(try node.problems().contains { $0.hasPrefix("store_failing") })
+            let words = ["cancel", "demo.app", "h1", "--env", "dev"]
+            #expect(try Command.run(words, node).errors.contains("not on disk yet"))
         }
 
         @Test func `all nodes are killed at once, and no consumer sees a shorter list`() throws {

@@ -64,9 +64,10 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         }
 
         func restart(_ index: Int, program: String?) throws {
-            // One node leaves a log that has not been checkpointed to the other release.
+            // One node of the release leaves a log that has not been checkpointed.
             try group[index].waitUntilSaved()
-            #expect(try group[index].stop(index == 1 ? SIGKILL : SIGTERM) != .none)
+            let isKilled = index == 1 && program == nil
+            #expect(try group[index].stop(isKilled ? SIGKILL : SIGTERM) != .none)
             let port = group.seats[index].port.number
             let lists = workload.lists(from: port)
             let node = try group.start(index, program: program)

@@ -85,6 +85,8 @@ struct OutputOptions: ParsableArguments {
     /// Confirms a write whose response has no data.
     func confirm(_ response: NodeResponse, _ sentence: String) throws(CommandFailure) {
         if json { try show(response.tree) } else { CommandOutput.note(sentence) }
+        guard response.rawData["stored"] == .boolean(false) else { return }
+        CommandOutput.note("warning: \(NodeResponse.unstored)")
     }
 }
 

@@ -106,10 +106,7 @@ extension API.Delivery {
         if !untold.isEmpty {
             lines.append("these nodes will be told later: \(untold.joined(separator: ", "))")
         }
-        if isStored == false {
-            lines.append(
-                "not on disk yet: the node's store is behind or failing; see the node's log")
-        }
+        if isStored == false { lines.append(NodeResponse.unstored) }
         return lines
     }
 }

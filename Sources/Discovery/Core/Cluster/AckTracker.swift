@@ -6,8 +6,10 @@ struct AckTracker {
     struct Write {
         let request: RequestID
         /// How many acknowledgements of peers are missing.
-        var missing: Int
+        var missing = 0
         var storage: Storage
+        /// False for a deregistration that has found nothing.
+        var isFound = true
         /// After so many acknowledgements, each key of the write is at some peer.
         var copiesNeeded = Int.max
         /// What is known of the response to an operator; nil for other writes.

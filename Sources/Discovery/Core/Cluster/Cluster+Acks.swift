@@ -3,12 +3,13 @@ extension Cluster {
     /// Replicates a client's writes, and responds once the nodes of the zone have them. Returns the
     /// numbers that the store has to acknowledge.
     mutating func replicate(
-        _ keys: [InstanceKey], as priority: Outbox.Priority, _ storage: Storage, for id: RequestID,
+        _ keys: [InstanceKey], as priority: Outbox.Priority, for write: AckTracker.Write,
         in step: inout Step
     ) -> [UInt64] {
         let wait = settings.acknowledgementWait
         let count = wait > .zero ? peers.count(where: \.isAwaited) : 0
-        var write = AckTracker.Write(request: id, missing: count * keys.count, storage: storage)
+        var write = write
+        write.missing = count * keys.count
         write.copiesNeeded = count * (keys.count - 1) + 1
         let number = write.isComplete ? nil : acks.add(write, peersWait: wait, at: step.now)
         replicate(keys, as: priority, waiting: number, at: step.now)
@@ -84,6 +85,7 @@ extension Cluster {
     }
 
     private func respond(to write: AckTracker.Write, in step: inout Step) {
+        guard write.isFound else { return step.respond(to: write.request, .notFound()) }
         let isStored = write.storage == .needless ? nil : write.storage == .reached
         let outcome = write.report.map { completed($0, isStored: isStored) }
         step.respond(to: write.request, outcome ?? .done(isStored: isStored ?? true))

@@ -133,7 +133,7 @@ extension Cluster {
         of reply: PeerReply, by peer: Int, _ registry: Registry, in step: inout Step
     ) {
         guard case .answered(let answer) = reply.outcome else { return }
-        if let past = answer.past { peers[peer].past = past }
+        if let past = answer.past, reply.node != id { peers[peer].past = past }
         // A bilibili node may have taken the place of another node. The transition that follows
         // chooses the targets anew.
         guard reply.node != nil else { return peers[peer].linkReport = nil }

@@ -1,6 +1,9 @@
 /// What the peers have said of the removals before now.
 extension Cluster {
-    private var seeds: [Peer] { peers.filter { $0.isConfigured && $0.state != .thisNode } }
+    /// Behind a load balancer, this node and others may respond at one address in turn.
+    private var seeds: [Peer] {
+        peers.filter { $0.isConfigured && ($0.state != .thisNode || $0.past != nil) }
+    }
 
     var hearing: StoreVerdict.Hearing {
         var hearing = StoreVerdict.Hearing()
@@ -17,10 +20,15 @@ extension Cluster {
 
     var hasCopiedHistory: Bool { tombstonesAfter == nil }
 
-    /// Whether all seeds are reachable, and no peer has history.
-    var isWithoutHistory: Bool {
-        others.allSatisfy { peers[$0].isReachable || !peers[$0].isConfigured }
-            && !peers.contains { $0.isReachable && $0.past?.hasHistory == true }
+    /// Whether this node and at least half of its other seeds are new, and no peer may have
+    /// history. `isComplete`: a node that is alone needs that, because other nodes may have it as
+    /// their seed.
+    func isNew(isComplete: Bool) -> Bool {
+        let reachable = otherPeers.filter(\.isReachable)
+        guard reachable.allSatisfy({ $0.past?.hasHistory == false }) else { return false }
+        let new = reachable.count { $0.past?.hasLostStore == false }
+        let missing = otherPeers.count { $0.isConfigured && !$0.isReachable }
+        return new >= missing + reachable.count - new && (new > 0 || isComplete)
     }
 
     mutating func askSeeds() { startupSync = .asking }

@@ -22,6 +22,11 @@ package enum StoreVerdict: Equatable, Sendable {
         package init() {}
     }
 
+    /// Names decide only if both sides have one, so a cluster is renamed by way of no name.
+    package static func areForeign(_ name: String, _ other: String) -> Bool {
+        !name.isEmpty && !other.isEmpty && name != other
+    }
+
     /// `store`: its last transaction. `now`: by the machine's clock, like the store's time.
     package init(on store: Transaction, clusterName: String, now: WallTime, _ seeds: Hearing) {
         let name = store.label?.cluster ?? ""
@@ -40,7 +45,7 @@ package enum StoreVerdict: Equatable, Sendable {
         self =
             if store.isRestoredBackup {
                 .load
-            } else if !name.isEmpty, !clusterName.isEmpty, name != clusterName {
+            } else if Self.areForeign(name, clusterName) {
                 .foreign(name)
             } else if isRecent {
                 .load

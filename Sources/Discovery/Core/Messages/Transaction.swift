@@ -35,8 +35,8 @@ package struct Transaction: Sendable {
     package struct Label: Equatable, Sendable {
         /// Empty: the cluster has no name.
         package var cluster: String
-        /// Only in a store that release 1.6 had not merged with its cluster yet: until when the
-        /// store had followed that cluster.
+        /// Nil if the node has history. Otherwise the store's time, so that a restart gives no node
+        /// history. Release 1.6 has left the time of an old store here, until its peers judged it.
         package var unconfirmedSince: WallTime?
         /// The node's env, or its former env for as long as instances are stranded there.
         package var env: String

@@ -47,19 +47,24 @@ extension Node {
         consumers.noteDeparture(at: moment.monotonic)
     }
 
-    /// Whether the node has loaded its store, has copied from a peer with history, or has found its
-    /// seeds without history. A node that has begun empty and alone knows nothing of old stores.
+    /// Whether the node has loaded a store with history, has copied from a peer with history, or
+    /// has found its cluster new. A node that has begun empty knows nothing of what old stores
+    /// missed.
     mutating func hasHistory(at now: Instant) -> Bool {
         if cluster.hasCopiedHistory { return true }
         if restoration.isStoreLost { return false }
-        if restoration.hasLoaded || restoration.hasFounded { return true }
-        restoration.hasFounded =
-            !isJoining && watches.readiness.isComplete(at: now) && cluster.isWithoutHistory
-        return restoration.hasFounded
+        if !restoration.hasOwnHistory, !isJoining {
+            let isComplete = watches.readiness.isComplete(at: now)
+            restoration.hasOwnHistory = cluster.isNew(isComplete: isComplete)
+        }
+        return restoration.hasOwnHistory
     }
 
     mutating func past(in step: borrowing Step) -> Past {
-        Past(forgottenUntil: forgottenUntil(in: step), hasHistory: hasHistory(at: step.now))
+        let hasHistory = hasHistory(at: step.now)
+        var past = Past(forgottenUntil: forgottenUntil(in: step), hasHistory: hasHistory)
+        past.hasLostStore = restoration.isStoreLost
+        return past
     }
 
     /// Called when an instance with a lease replaces a permanent one, which an old store could

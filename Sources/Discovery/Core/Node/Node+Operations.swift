@@ -51,7 +51,7 @@ extension Node {
     /// To a running peer the node stays unreachable, so that it is made no relay.
     private mutating func isServedWhileWaiting(_ operation: Operation) -> Bool {
         switch operation {
-        case .nodes, .status: true
+        case .nodes, .status, .inspect: true
         case .exchange(.changes(let changes)) where changes.asksForPast: changes.isPing
         case .exchange: cluster.hasStarted
         default: false

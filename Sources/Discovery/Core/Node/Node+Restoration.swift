@@ -71,13 +71,15 @@ extension Node {
         feed.restart(hasStored: !last.events.isEmpty, in: &step)
         removals.noteForgotten(until: last.forgottenUntil)
         if let env = last.label?.env, env != settings.env { restoration.formerEnv = env }
-        restoration.hasLoaded = true
-        if last.missing == 0, !last.isRestoredBackup, !restoration.isStoreLost {
-            cluster.noteTombstonesKnown(until: last.knownUntil)
-        }
         // A store that was killed while it was filled holds too little to respond from.
         let count = restoration.instanceCount
         watches.readiness.noteRestored(
             all: tookInstances && count > 0 && last.missing <= count / 20)
+        restoration.hasLoaded = true
+        guard last.isRestoredBackup || last.label?.unconfirmedSince == nil else { return }
+        restoration.hasOwnHistory = true
+        if last.missing == 0, !last.isRestoredBackup, !restoration.isStoreLost {
+            cluster.noteTombstonesKnown(until: last.knownUntil)
+        }
     }
 }

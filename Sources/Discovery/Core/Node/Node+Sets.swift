@@ -23,7 +23,8 @@ extension Node {
                 }
             let changed = plans.compactMap { carryOut($0, request, in: &step) }
             if request.sender.isClient {
-                acknowledge(changed, as: .withdrawal, isLasting: isLasting, for: id, in: &step)
+                let lasting = isLasting ? changed : []
+                acknowledge(changed, as: .withdrawal, lasting: lasting, for: id, in: &step)
                 // All changes are of one app. A client that reports a check is no operator.
                 if request.check == nil, let key = changed.first(where: registry.isAction) {
                     followAction(key, at: step.now)

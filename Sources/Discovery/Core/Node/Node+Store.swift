@@ -27,6 +27,7 @@ extension Node {
         head.label = Transaction.Label(
             cluster: settings.clusterName, env: restoration.formerEnv ?? settings.env,
             forgottenUntil: forgottenUntil(in: step))
+        if !hasHistory(at: step.now) { head.label?.unconfirmedSince = head.time }
         head.isCaughtUp = restoration.isCaughtUp
         store.save(
             records, head: head, holdsAll: watches.readiness.holdsAll(at: step.now), in: &step)
@@ -36,15 +37,16 @@ extension Node {
         mutating get { store.storage(lastUnstored: cluster.lastUnstoredWrite) }
     }
 
-    /// Replicates a client's write, and responds once it is safe. `isLasting`: no heartbeat would
-    /// bring the write back after a crash, so it has to be on the disk or at a peer.
+    /// Replicates a client's write, and responds once it is safe. `lasting`: the keys that no
+    /// heartbeat would bring back after a crash, so they have to be on the disk or at a peer.
     mutating func acknowledge(
-        _ keys: [InstanceKey], as priority: Outbox.Priority, isLasting: Bool, for id: RequestID,
-        in step: inout Step
+        _ keys: [InstanceKey], as priority: Outbox.Priority, lasting: [InstanceKey],
+        isFound: Bool = true, for id: RequestID, in step: inout Step
     ) {
-        let storage = isLasting && !keys.isEmpty ? self.storage : .needless
-        let waiting = cluster.replicate(keys, as: priority, storage, for: id, in: &step)
-        if storage != .needless { store.append(urgent: keys, waiting: waiting, since: step.now) }
+        let storage = lasting.isEmpty ? .needless : self.storage
+        let write = AckTracker.Write(request: id, storage: storage, isFound: isFound)
+        let waiting = cluster.replicate(keys, as: priority, for: write, in: &step)
+        if storage != .needless { store.append(urgent: lasting, waiting: waiting, since: step.now) }
     }
 
     mutating func isPermanent(_ key: InstanceKey) -> Bool {

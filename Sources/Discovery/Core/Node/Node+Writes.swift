@@ -39,7 +39,7 @@ extension Node {
         // A registration with a basis is an update, such as a maintenance.
         let priority: Outbox.Priority = registration.basis == nil ? .registration : .withdrawal
         let isLasting = wasPermanent || isPermanent(registration.key)
-        acknowledge(keys, as: priority, isLasting: isLasting, for: id, in: &step)
+        acknowledge(keys, as: priority, lasting: isLasting ? keys : [], for: id, in: &step)
         if registration.basis != nil { followAction(registration.key, at: step.now) }
     }
 
@@ -202,17 +202,20 @@ extension Node {
                 removals.evictionVersion(of: name, at: step.now))
             removals.addCancel(name, version: version, age: .zero, isLasting: false, at: step.now)
         }
+        // The client may be repeating a deregistration that still waits for the disk.
+        let awaited = store.awaitedKey.map { [$0] } ?? []
         guard let key else {
-            return acknowledge(keys, as: .withdrawal, isLasting: false, for: id, in: &step)
+            return acknowledge(keys, as: .withdrawal, lasting: awaited, for: id, in: &step)
         }
         guard let stored else {
             cluster.replicate(keys, as: .withdrawal, at: step.now)
-            return step.respond(to: id, .notFound())
+            return acknowledge(
+                [], as: .withdrawal, lasting: awaited, isFound: false, for: id, in: &step)
         }
-        let isLasting = leases.isPermanent(stored)
+        let lasting = leases.isPermanent(stored) ? [key] + keys : []
         cancelForClient(stored, in: &step)
         for name in keys { applyCancelByID(name, in: &step) }
-        acknowledge([key] + keys, as: .withdrawal, isLasting: isLasting, for: id, in: &step)
+        acknowledge([key] + keys, as: .withdrawal, lasting: lasting, for: id, in: &step)
     }
 
     private mutating func cancelForClient(_ slot: Slot, in step: inout Step) {

@@ -12,8 +12,8 @@ struct Restoration {
     /// From `Effect.waiting` until `Effect.joined`.
     var isWaiting = false
     var hasLoaded = false
-    /// Whether the node has found that no peer has history, and so knows as much as any node.
-    var hasFounded = false
+    /// Whether the store had history, or the node has found its cluster new.
+    var hasOwnHistory = false
     /// See `Transaction.isCaughtUp`.
     var isCaughtUp = false
     /// How many instances it has taken.

@@ -21,6 +21,8 @@ struct StoreQueue {
     /// Rules, and the writes that clients wait for. The next transaction takes all of them, so they
     /// share one sync.
     private var urgent = Outbox()
+    /// A key that a client waits for, if there is one. To wait for it is to wait for all of them.
+    private(set) var awaitedKey: InstanceKey?
     /// Until when the store would like to rest.
     private var pausedUntil = Instant.min
     /// The last transaction, while the store is still writing it.
@@ -65,6 +67,7 @@ struct StoreQueue {
     /// `waiting`: the client's number in the `AckTracker`, if it waits.
     mutating func append(urgent keys: [InstanceKey], waiting: [UInt64] = [], since: Instant) {
         for key in keys { urgent.append(key, waiting: waiting, since: since) }
+        if !waiting.isEmpty { awaitedKey = keys.first }
     }
 
     /// What a write that should outlast a crash can expect. `lastUnstored`: when a write has last
@@ -215,6 +218,7 @@ struct StoreQueue {
                 append(urgent: [key], waiting: write.waiting, since: write.since)
             }
         }
+        if urgent.isEmpty { awaitedKey = nil }
         if isDone { behindSince = nil }
         return isEmpty ? [] : awaited.flatMap(\.write.waiting)
     }

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryNativeAPI
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -15,9 +16,9 @@ extension Gateway {
         _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) -> Admission {
-        // The node refuses operations itself, but a decoder may respond from a lookup.
+        // The node refuses operations itself, but other protocols also respond from lookups.
         if context.queue.isWaiting, request.listener != context.adminListener,
-            ![.exchange, .nodes, .status].contains(entry.route.kind)
+            entry.route.protocolName != NativeProtocol.name
         {
             throw Rejection(Node.waiting, refusal: .notReady)
         }

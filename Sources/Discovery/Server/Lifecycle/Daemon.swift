@@ -121,7 +121,8 @@ struct Daemon {
         }
         let problems = ProblemList(
             name: configuration.identity.host, services: services,
-            start: file.flatMap { StartCheck(file: $0, load: load) }, logger: logger)
+            start: file.flatMap { StartCheck(file: $0, running: configuration, load: load) },
+            logger: logger)
         problems.watch(queue)
         let counts = loops.map { _ in RequestCounts() }
         let metrics = MetricsPage(

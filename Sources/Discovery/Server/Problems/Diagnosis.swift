@@ -225,7 +225,7 @@ struct Diagnosis {
         let refused = Problem(
             .storeSetAside, own, .warning,
             "\(own) has set an outdated store aside, which may hold the only copy of a write",
-            remedy: "delete registry.outdated.db in its store.folder, or restore that file")
+            remedy: "delete the outdated or foreign file in its store.folder, or restore it")
         return (process.isStoreLost ? [store] : []) + (process.hasRefusedStore ? [refused] : [])
             + (process.isAuditFailing ? [audit] : [])
     }

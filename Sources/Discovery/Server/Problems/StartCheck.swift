@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryShared
 import Glibc
 
@@ -12,8 +13,11 @@ struct StartCheck: WatchedSource {
 
     static let pollMilliseconds = 500
     static let (acls, certificates) = ("auth.file", "[tls]")
+    private static let otherName = "cluster.name, which differs from the name in its store"
 
     private let file: String
+    /// The store, and the cluster's name that the node writes into it.
+    private let store: (folder: String, clusterName: String)
     private let load: @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
     /// The files that the configuration named when it was last readable.
     private var named: [String] = []
@@ -25,10 +29,11 @@ struct StartCheck: WatchedSource {
 
     /// Nil for what can be read only once, such as a pipe.
     init?(
-        file: String,
+        file: String, running: Configuration,
         load: @escaping @Sendable () throws(ConfigurationProblems) -> Configuration.Loaded
     ) {
         (self.file, self.load) = (file, load)
+        store = (running.store.folder, running.clusterName)
         do { _ = try detector.look(at: [file]) } catch { return nil }
     }
 
@@ -53,6 +58,11 @@ struct StartCheck: WatchedSource {
         var reading = (name: "its configuration file", paths: [file])
         do {
             let configuration = try load().configuration
+            if !store.folder.isEmpty, store.folder == configuration.store.folder,
+                StoreVerdict.areForeign(store.clusterName, configuration.clusterName)
+            {
+                return Obstacle(file: Self.otherName, isDenied: false)
+            }
             named = configuration.auth.paths + configuration.tls.paths
             original = original ?? named
             // The next start may have more rights, such as a further group for a new key.

@@ -81,6 +81,10 @@ final class StoreHealth: Sendable {
                     "reason": "\(cause)", "kept": "\(kept.map { "\(folder)/\($0)" } ?? "nothing")",
                     "marker": "\(LossMarker(in: folder).path)",
                 ])
+        case .refused(let cause, let kept):
+            logger.warning(
+                "the store is set aside, and this node copies the registry from its peers",
+                metadata: ["reason": "\(cause)", "kept": "\(folder)/\(kept)"])
         case .incomplete(let cause):
             failures.add(1, ordering: .relaxed)
             logger.error(

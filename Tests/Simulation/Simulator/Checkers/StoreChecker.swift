@@ -9,6 +9,8 @@ final class StoreChecker: Checker {
     /// What the checker knows of one process.
     private struct Run {
         let began: TimeSpan
+        /// Whether the process that has written the store had the right to vouch.
+        let isHeir: Bool
         var hasLoaded = false
         /// The hosts that have responded to it.
         var responders: Set<Int> = []
@@ -28,7 +30,9 @@ final class StoreChecker: Checker {
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
-        case .started(let host): runs[host.index] = Run(began: world.now)
+        case .started(let host):
+            let isHeir = runs[host.index].map { $0.isHeir || mayVouch(host, world) }
+            runs[host.index] = Run(began: world.now, isHeir: isHeir ?? (host.disk.stored != nil))
         case .replied(let host, let call, let reply): take(reply, to: call, at: host, world)
         case .judged(let host, let verdict): return judge(verdict, of: host, world)
         case .answered(let host, _, let request, let outcome):
@@ -41,10 +45,14 @@ final class StoreChecker: Checker {
         return nil
     }
 
-    /// The node has loaded a store, has met a node that may vouch, or has heard all its seeds.
+    /// The node has loaded a store with that right, has met a node with it, or has heard most
+    /// seeds.
     private func mayVouch(_ host: Host, _ world: World) -> Bool {
         guard let run = runs[host.index] else { return false }
-        return run.hasLoaded || run.hasMetVoucher || hasHeardAllSeeds(host, world)
+        let unheard = world.seeds(of: host).count {
+            $0 !== host && !run.responders.contains($0.index)
+        }
+        return run.hasLoaded && run.isHeir || run.hasMetVoucher || run.responders.count >= unheard
     }
 
     private func hasHeardAllSeeds(_ host: Host, _ world: World) -> Bool {

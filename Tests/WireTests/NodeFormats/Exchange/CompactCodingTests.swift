@@ -44,6 +44,7 @@ struct CompactCodingTests {
     @Test func `a page of tombstones has the responder's past`() throws {
         var (page, written) = (Differences(), [UInt8]())
         page.past = Self.past
+        page.past?.hasLostStore = true
         ExchangeWriter.append(ExchangeReply.entries(page), to: &written)
         #expect(try ExchangeReader.reply(written.span) == .entries(page))
     }

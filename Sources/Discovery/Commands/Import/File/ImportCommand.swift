@@ -3,6 +3,7 @@ internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
+internal import Synchronization
 
 /// `discovery import`: registers what `export` has printed.
 struct ImportCommand: ClientCommand {
@@ -75,28 +76,33 @@ struct ImportCommand: ClientCommand {
         try report(lines, due: due)
     }
 
+    /// The lines of a lane are registered in their order.
     private func register(_ due: [ImportLine], at registry: RegistryConnection)
         throws(CommandFailure)
     {
-        var refused = 0
-        for (done, line) in due.enumerated() {
-            do throws(CommandFailure) {
-                try registry.ask(line.route, line.instance.fields).checked()
-            } catch {
-                let place = "\(file): line \(line.number)"
-                // The address that allowed the check was that of its program, not of this command.
-                let hasChecks =
-                    line.instance.content.map(Declarations.init)?.checks.isEmpty == false
-                if case .refused(-400, let message) = error, hasChecks {
-                    CommandOutput.note("\(place): \(line.instance.title): \(message)")
-                    refused += 1
-                    continue
+        let progress = Mutex((registered: 0, refused: 0, stop: String?.none))
+        let lanes = Array(Dictionary(grouping: due, by: \.lane).values)
+        let (_, failure) = sideBySide(lanes, threadsMax: lanes.count) {
+            [file] lane throws(CommandFailure) in
+            for line in lane where progress.withLock({ $0.stop == nil }) {
+                let (place, title) = ("\(file): line \(line.number)", line.instance.title)
+                do throws(CommandFailure) {
+                    try registry.ask(line.route, line.instance.fields).checked()
+                    progress.withLock { $0.registered += 1 }
+                } catch .refused(-400, let message) where !line.declared.checks.isEmpty {
+                    // The address that allowed the check was its program's, not this command's.
+                    CommandOutput.note("\(place): \(title): \(message)")
+                    progress.withLock { $0.refused += 1 }
+                } catch {
+                    progress.withLock { $0.stop = "\(place): the import stopped at \(title)" }
+                    throw error
                 }
-                CommandOutput.note(
-                    "\(place): the import stopped at \(line.instance.title); "
-                        + "instances registered before it: \(done - refused)")
-                throw error
             }
+        }
+        let (registered, refused, stop) = progress.withLock { $0 }
+        if let failure, let stop {
+            CommandOutput.note("\(stop); instances registered before it: \(registered)")
+            throw failure
         }
         guard refused > 0 else { return }
         let message = "refused \(many(refused, "instance")) with checks; the others are registered"

@@ -14,6 +14,14 @@ struct ImportLine {
 
     init(number: Int, instance: API.Instance) { (self.number, self.instance) = (number, instance) }
 
+    var declared: Declarations { instance.content.map(Declarations.init) ?? Declarations() }
+
+    /// A permanent instance waits for the disk, so several lanes of them share each sync.
+    var lane: UInt? {
+        guard declared.lifetime == .permanent else { return nil }
+        return instance.key.names.hashValue.magnitude % UInt(ImportedInstances.writesAtOnce)
+    }
+
     var isNew: Bool { change?.isAddition == true }
     var differs: Bool { change != nil && !isNew }
     var text: String { change?.text(for: instance.title) ?? "" }

@@ -4,6 +4,9 @@ internal import DiscoveryWire
 
 /// A node's response to a request of the native API.
 struct NodeResponse {
+    static let unstored =
+        "not on disk yet: the node's store is behind or failing; see the node's log"
+
     let node: ServerAddress
     let code: Int
     let message: String

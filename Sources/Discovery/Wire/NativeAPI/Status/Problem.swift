@@ -71,7 +71,7 @@ package struct Problem: Equatable, Sendable {
         case storeWaiting = "store_waiting"
         /// The node has set an outdated store aside, which may hold the only copy of a write.
         /// - Severity: warning
-        /// - Remedy: Delete the file, or restore it.
+        /// - Remedy: Delete the file. To restore it also brings back what the cluster has removed.
         case storeSetAside = "store_set_aside"
         /// The audit file cannot be written.
         /// - Severity: critical
@@ -158,7 +158,7 @@ package struct Problem: Equatable, Sendable {
             case .storeLost:
                 "a peer has sent the whole registry, or you restore a backup or accept the loss"
             case .storeSlow: "no write has waited so long for a minute"
-            case .storeWaiting: "all seeds have responded, or one seed that is in service"
+            case .storeWaiting: "a seed that is in service responds, or all seeds do"
             case .storeSetAside: "you delete or restore the file"
             case .cannotStart, .fileIgnored: "the node can use the file"
             case .settingsDiffer: "both nodes run with the same settings"

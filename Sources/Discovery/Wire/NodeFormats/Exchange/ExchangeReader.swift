@@ -224,14 +224,15 @@ package struct ExchangeReader {
     }
 
     private func past(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection) -> Past? {
-        var (message, until, lacksHistory) = (message, RecordVersion?.none, false)
+        var (message, past, isGiven) = (message, Past(hasHistory: true), false)
         while let (field, value) = try message.next(Schema.Past.self, bytes) {
             switch field {
-            case .forgottenUntil: until = try value.version()
-            case .lacksHistory: lacksHistory = try value.flag()
+            case .forgottenUntil: (past.forgottenUntil, isGiven) = (try value.version(), true)
+            case .lacksHistory: past.hasHistory = try !value.flag()
+            case .hasLostStore: past.hasLostStore = try value.flag()
             }
         }
-        return until.map { Past(forgottenUntil: $0, hasHistory: !lacksHistory) }
+        return isGiven ? past : nil
     }
 
     private func heard(

@@ -85,13 +85,14 @@ package enum Schema {
         case isStuttering = 8
         case backlogZones = 9
         case lacksRemovals = 13
-        // 10 and 12 are in `Past`. 11 and 14 described an unconfirmed store.
+        // 10, 12 and 15 are in `Past`. 11 and 14 described an unconfirmed store.
     }
 
     /// `ChangesResponse` and `Differences` have these among their other fields.
     enum Past: UInt8, ProtobufField {
         case forgottenUntil = 10
         case lacksHistory = 12
+        case hasLostStore = 15
     }
 
     enum Heard: UInt8, ProtobufField {

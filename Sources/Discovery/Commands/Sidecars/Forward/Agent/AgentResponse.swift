@@ -10,6 +10,10 @@ struct AgentResponse: Sendable {
     var body: [UInt8] = []
 
     private static let codeStart = Array(#"{"code":"#.utf8)
+    private static let startsOfWaiting = [
+        #"{"code":-500,"message":"\#(Node.waiting)""#,
+        #"{"code":0,"message":"0","ttl":1,"data":[{"addr":"","#,
+    ].map { Array($0.utf8) }
     private static let json = "application/json; charset=utf-8"
 
     /// The native API's outcome, which is the first member of the body.
@@ -21,8 +25,11 @@ struct AgentResponse: Sendable {
         return digits.reduce(0) { $0 * 10 + Int($1 - 0x30) } * (isNegative ? -1 : 1)
     }
 
-    /// What a load balancer says that has no node behind it. A node may say 503 too.
-    var isOfGateway: Bool { (502...504).contains(status) }
+    /// What a load balancer says that has no node behind it. A node may say 503 too. One that waits
+    /// with an old store is as good as down: it refuses all, and lists itself without an address.
+    var isOfGateway: Bool {
+        (502...504).contains(status) || Self.startsOfWaiting.contains { body.starts(with: $0) }
+    }
     /// Whether another node, or a later attempt, may succeed.
     var isUnable: Bool { isOfGateway || code == -500 || code == -503 }
     var isDenied: Bool { status == 401 || status == 403 || code == -403 }
