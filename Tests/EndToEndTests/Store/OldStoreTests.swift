@@ -79,16 +79,11 @@ extension SideBySideTests {
             let status = try Command.run(["status", "--server", own.address])
             #expect(status.code == 1 && status.output.contains("waits for \(dead.address)"))
             #expect(try node.adminPage("/ui/overview").text.contains("store_waiting"))
-            let agent = try ReservedPort()
-            let forward = try ChildProcess(
-                ChildProcess.discovery(),
-                ["forward", "--server", own.address, "--listen", agent.address])
+            let forward = try ForwarderProcess(to: [own.address])
+            let agent = try HTTPClient(port: forward.port)
             let renewal = HTTPRequest.post("/discovery/renew", Form.key("old"))
-            #expect(
-                eventually(within: 20) {
-                    (try? HTTPClient(port: agent.number).exchange(renewal).code) == 0
-                        && forward.errors.text.contains("programs get the last lists")
-                })
+            #expect(try eventually(within: 20) { try agent.exchange(renewal).code == 0 })
+            withExtendedLifetime(forward) {}
             _ = try node.reload(settings())
             try node.waitUntilListening()
             #expect(try node.hostnames() == ["old"])

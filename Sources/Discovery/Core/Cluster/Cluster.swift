@@ -121,9 +121,6 @@ struct Cluster {
     /// The zones of all nodes, this one's first.
     var zones: [String] { [zone] + Set(peers.map(\.zone)).subtracting([zone]).sorted() }
 
-    /// False if every peer is known to be a bilibili node.
-    var mayHaveOwnPeer: Bool { others.contains { !peers[$0].isBilibili } }
-
     var hasPeers: Bool { peers.contains { $0.state != .thisNode } }
 
     /// Whether this node calls a peer in vain.

@@ -61,7 +61,7 @@ extension Transaction {
     /// The peers of a node that was away for less still remember the removals that it has missed.
     static let absenceMin = TimeSpan.hour
 
-    fileprivate var followedUntil: WallTime { label?.unconfirmedSince ?? time }
+    fileprivate var followedUntil: WallTime { min(time, label?.unconfirmedSince ?? time) }
 
     /// The store has missed no removal up to here. Its node may have been cut off before its stop.
     var knownUntil: RecordVersion { RecordVersion(at: followedUntil - Self.absenceMin) }

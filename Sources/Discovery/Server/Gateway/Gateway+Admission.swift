@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryNativeAPI
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -16,12 +15,6 @@ extension Gateway {
         _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) -> Admission {
-        // The node refuses operations itself, but other protocols also respond from lookups.
-        if context.queue.isWaiting, request.listener != context.adminListener,
-            entry.route.protocolName != NativeProtocol.name
-        {
-            throw Rejection(Node.waiting, refusal: .notReady)
-        }
         if try screening.holdsBack(request, Policy(of: entry.route.kind), authorizer.peers) {
             return .postponed
         }
@@ -44,6 +37,7 @@ extension Gateway {
         while true {
             switch consume decoded {
             case .lookup(let lookup, let then):
+                try refuseIfWaiting(request)
                 decoded = try then(lookUp(lookup, for: request, entry), &batch)
             case .renewing(let more, let next):
                 renewals += more
@@ -54,7 +48,9 @@ extension Gateway {
             case .complaining(let reason, let next):
                 context.noteComplaint(reason, of: request.remoteAddress, from: request.source)
                 decoded = next
-            case .response(let response): return .served(response)
+            case .response(let response):
+                try refuseIfWaiting(request)
+                return .served(response)
             case .unsupported(let message, let response):
                 noteRefusal("not supported: \(message)", of: request)
                 return .served(response)
@@ -122,6 +118,12 @@ extension Gateway {
         }
         batch.inputs.append(.requested(RequestID(request.ticket.rawValue), operation))
         return .submitted
+    }
+
+    /// For a response that needs no operation, which the node would refuse itself.
+    private func refuseIfWaiting(_ request: borrowing Request) throws(Rejection) {
+        guard context.queue.isWaiting, request.listener != context.adminListener else { return }
+        throw Rejection(Node.waiting, refusal: .notReady)
     }
 
     private func lookUp(_ lookup: Lookup, for request: borrowing Request, _ entry: Router.Entry)
