@@ -25,7 +25,7 @@ from py_eureka_client import eureka_client
 errors = []
 client = eureka_client.init(
     eureka_server=sys.argv[1], app_name=sys.argv[2], instance_id="one", instance_host="127.0.0.1",
-    instance_ip="127.0.0.1", instance_port=81, renewal_interval_in_secs=1,
+    instance_ip="127.0.0.1", instance_port=81, renewal_interval_in_secs=int(sys.argv[3]),
     on_error=lambda kind, _: errors.append(kind))
 print(errors, [each.instanceId for each in client.applications.get_application("pay").instances],
       flush=True)
@@ -109,17 +109,18 @@ def test_py_consul_starts_and_stops(site, stop):
 
 @both_outages
 def test_py_eureka_client_starts_and_stops(site, stop):
-    def start(name):
+    def start(name, interval):
         program = site.programs.start(
-            sys.executable, "-c", EUREKA_PROGRAM, f"http://{site.agent}/eureka/", name,
+            sys.executable, "-c", EUREKA_PROGRAM, f"http://{site.agent}/eureka/", name, interval,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert program.stdout.readline() == "[] ['p1']\n"
         return program
 
     site.start_agent()
-    old = start("old")
+    # A heartbeat during the client's stop registers it again, or makes the client hang.
+    old = start("old", 60)
     site.down(stop)
-    start("new")
+    start("new", 1)
     old.stdin.close()
     old.wait(20)
     site.up()
