@@ -7,23 +7,23 @@ extension Node {
             return step.effects.append(.judged(verdict == .wait ? .outdated : verdict))
         }
         let deadline = step.now.addingSaturated(settings.cluster.joinTimeout)
-        restoration.inquiry = Restoration.Inquiry(store: stored, deadline: deadline)
+        restoration.judgement = Restoration.Judgement(store: stored, deadline: deadline)
         removals.noteForgotten(until: stored.forgottenUntil)
         judgeStore(in: &step)
     }
 
     mutating func judgeStore(in step: inout Step) {
-        guard let inquiry = restoration.inquiry else { return }
-        let isTimeOver = inquiry.deadline <= step.now
-        let verdict = verdict(on: inquiry.store, isTimeOver: isTimeOver, at: step.wall)
+        guard let judgement = restoration.judgement else { return }
+        let isTimeOver = judgement.deadline <= step.now
+        let verdict = verdict(on: judgement.store, isTimeOver: isTimeOver, at: step.wall)
         guard verdict == .wait else {
-            restoration.inquiry = nil
+            restoration.judgement = nil
             cluster.stopAsking()
             restartTimers(at: step.moment)
             return step.effects.append(.judged(verdict))
         }
         cluster.askSeeds()
-        restoration.inquiry?.nextLook = step.now + TimeSpan.second
+        restoration.judgement?.nextLook = step.now + TimeSpan.second
         // Where the first calls settle the matter, clients never find an open port that refuses.
         guard !restoration.isWaiting, isTimeOver || cluster.hearing.pending == 0 else { return }
         restoration.isWaiting = true

@@ -6,7 +6,7 @@ extension Node {
     /// Whether the node does not listen yet.
     package var isJoining: Bool { cluster.address.isEmpty }
     /// Whether the node has opened its port to its seeds' questions, and still asks its own.
-    package var isWaiting: Bool { restoration.isWaiting && restoration.inquiry != nil }
+    package var isWaiting: Bool { restoration.isWaiting && restoration.judgement != nil }
     package var isProtectedAtStart: Bool { watches.readiness.isProtected }
     package var isTransferring: Bool { watches.readiness.isTransferring }
     package var isSelfPreserving: Bool { leases.isSelfPreserving }

@@ -135,7 +135,7 @@ package struct Node {
     @inline(__always)
     private mutating func finish(_ step: inout Step, reviewWork: inout Int) {
         if watches.hasHangUps { watches.forgetHungUp(&registry, in: &step) }
-        if restoration.inquiry != nil { judgeStore(in: &step) }
+        if restoration.judgement != nil { judgeStore(in: &step) }
         if nextDue(eventCount: step.journal.events.total) ?? .max <= step.now { advance(in: &step) }
         advanceCluster(in: &step)
         if !reviews.isEmpty { reviewTraffic(work: &reviewWork, in: &step) }
@@ -231,7 +231,7 @@ package struct Node {
         due = earlier(due, earlier(checks.nextCount, removals.nextDue))
         due = earlier(earlier(due, reviews.nextDue), earlier(bilibili.nextDue, own.nextDue))
         due = earlier(due, earlier(registry.traffic.rules.nextEnd, lostZones.nextDue))
-        due = earlier(due, restoration.inquiry?.nextLook)
+        due = earlier(due, restoration.judgement?.nextLook)
         return earlier(due, earlier(saveDue(eventCount: eventCount), cluster.nextDue()))
     }
 

@@ -1,14 +1,14 @@
 /// A node's progress in taking its store back.
 struct Restoration {
     /// A store on which the node asks its seeds.
-    struct Inquiry {
+    struct Judgement {
         let store: Transaction
         let deadline: Instant
         /// A clock that was wrong at boot can be corrected at any time.
         var nextLook = Instant.min
     }
 
-    var inquiry: Inquiry?
+    var judgement: Judgement?
     /// From `Effect.waiting` until `Effect.joined`.
     var isWaiting = false
     var hasLoaded = false
