@@ -89,9 +89,6 @@ internal import Glibc
             if call.deadline > loop.monotonicNanoseconds { return watch(call, undelivered: count) }
         }
         guard state == .dialing, let call, call.deadline > loop.monotonicNanoseconds else {
-            // A reset drops the unsent request. Otherwise the kernel would deliver it after a
-            // partition, and a peer would take its old heartbeats for new ones.
-            if state == .busy { setOption(descriptor, SOL_SOCKET, SO_LINGER, 1, 0) }
             return fail(.timedOut)
         }
         if isReady { return startDialTime(of: call) }
@@ -152,6 +149,9 @@ internal import Glibc
                     || errno == EINPROGRESS
             {
                 setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
+                // A reset drops the unsent request, also if the process is killed. Otherwise the
+                // kernel would deliver it after a partition, behind later writes.
+                setOption(descriptor, SOL_SOCKET, SO_LINGER, 1, 0)
                 packets = PacketCounts()
                 wake(when: .writable)
                 return startDialTime(of: call)
@@ -267,6 +267,10 @@ internal import Glibc
     /// Drops the call, and removes the connection from the pool. Idempotent.
     func close() {
         if state == .closed { return }
+        // Servers log a reset, so one is sent only for a request that is given up.
+        if state == .idle || reply.isComplete, unsent == nil, descriptor >= 0 {
+            setOption(descriptor, SOL_SOCKET, SO_LINGER, 0, 0)
+        }
         (state, call, replyCount) = (.closed, nil, 0)
         release()
         loop.closed(self)
