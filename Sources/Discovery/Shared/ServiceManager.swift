@@ -1,17 +1,17 @@
 internal import Glibc
 
-/// Tells systemd how the node is doing, if systemd has started it with `Type=notify`.
+/// Tells systemd how the process is doing, if systemd has started it with `Type=notify`.
 ///
 /// One datagram for each message, as sd_notify(3) describes. Does nothing without `NOTIFY_SOCKET`.
 /// Callable from any thread.
-struct ServiceManager: Sendable {
+package struct ServiceManager: Sendable {
     private let socketPath: [UInt8]
     /// The unit's `RuntimeDirectory`.
     private let runtimeFolder: String?
     /// How often systemd is to get a sign of life; nil if it has no watchdog (`WatchdogSec`).
-    let watchdogMilliseconds: Int?
+    package let watchdogMilliseconds: Int?
 
-    init() {
+    package init() {
         func variable(_ name: String) -> String? {
             unsafe getenv(name).map { unsafe String(cString: $0) }
         }
@@ -24,25 +24,27 @@ struct ServiceManager: Sendable {
     }
 
     /// Asks for time to start, beyond `TimeoutStartSec`. It never shortens that.
-    func askForTime(seconds: Int64) { send("EXTEND_TIMEOUT_USEC=\(seconds * 1_000_000)") }
+    package func askForTime(seconds: Int64) { send("EXTEND_TIMEOUT_USEC=\(seconds * 1_000_000)") }
 
-    /// The node serves requests.
-    func tellReady() { send("READY=1\nSTATUS=serving") }
+    /// The process serves requests.
+    package func tellReady() { send("READY=1\nSTATUS=serving") }
 
     /// The wait has no limit, so it must not count as a start that hangs.
-    func tellWaiting() { send("READY=1\nSTATUS=waiting for its seeds, because its store is old") }
+    package func tellWaiting() {
+        send("READY=1\nSTATUS=waiting for its seeds, because its store is old")
+    }
 
-    func tellStopping() { send("STOPPING=1\nSTATUS=stopping") }
+    package func tellStopping() { send("STOPPING=1\nSTATUS=stopping") }
 
     /// A signal has no result, so the unit's `ExecReload` waits for this link. A link appears
     /// together with its text.
-    func tellReloaded(hasFailed: Bool) {
+    package func tellReloaded(hasFailed: Bool) {
         guard let runtimeFolder else { return }
         _ = unsafe symlink(hasFailed ? "failed" : "ok", "\(runtimeFolder)/reload")
     }
 
     /// Call this only after all loops and the node's queue have done something.
-    func tellAlive() { send("WATCHDOG=1") }
+    package func tellAlive() { send("WATCHDOG=1") }
 
     private func send(_ message: String) {
         var address = sockaddr_un()
