@@ -29,6 +29,8 @@ package struct HTTPRoute {
     package var isFallback = false
     /// Whether the admin port serves the route without a login.
     package var isPublic = false
+    /// Whether a list shows the caller's own machine; see `NodeStatement.dependsOnCaller`.
+    package var showsCaller = false
     /// The server sets this to `RegistryProtocol.name`.
     package var protocolName = ""
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded

@@ -1,5 +1,6 @@
 package import DiscoveryCore
 package import DiscoveryHTTP
+package import DiscoveryShared
 internal import DiscoveryWire
 
 package typealias HTTPHeader = (name: String, value: String)
@@ -49,15 +50,17 @@ package final class ResponseHead: Sendable {
     package let code: ResponseCode
     /// For a `BlockingQuery`.
     package let version: ListVersion?
+    /// For the `NodeStatement`.
+    package let lists: [NodeStatement.List]
     private let isGzipped: Bool
 
     /// `code`: only if the status does not tell the outcome. `headers`: see `ReplyHead`. A control
     /// character in a value becomes `?`, so a client's text cannot break the head.
     package init(
         status: Int, contentType: String, headers: [HTTPHeader] = [], code: ResponseCode? = nil,
-        version: ListVersion? = nil
+        version: ListVersion? = nil, lists: [NodeStatement.List] = []
     ) {
-        (self.version, isGzipped) = (version, false)
+        (self.version, self.lists, isGzipped) = (version, lists, false)
         http = ReplyHead(
             status: status, reason: Self.reasons[status] ?? "", contentType: contentType,
             headers: headers.map { ($0.name, Message.shown($0.value)) })
@@ -66,7 +69,12 @@ package final class ResponseHead: Sendable {
 
     fileprivate init(gzipped plain: ResponseHead) {
         (http, code) = (ReplyHead(gzipped: plain.http), plain.code)
-        (version, isGzipped) = (plain.version, true)
+        (version, lists, isGzipped) = (plain.version, plain.lists, true)
+    }
+
+    package init(_ head: ResponseHead, lists: [NodeStatement.List]) {
+        (http, code, version, isGzipped) = (head.http, head.code, head.version, head.isGzipped)
+        self.lists = lists
     }
 
     /// Another head for the same body, which may be compressed.

@@ -2,7 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// A host and a port, as written in a configuration: `10.0.0.1:7171`, `[::1]:7171`, `name:7171`.
-package struct ServerAddress: Sendable, Equatable, CustomStringConvertible {
+package struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
     /// A name or a numeric address, without brackets. `0.0.0.0` and `::` stand for every address.
     package var host: String
     package var port: UInt16

@@ -71,7 +71,7 @@ final class ScriptedDelegate: LoopDelegate {
         } else if path == "/gzipped" {
             loop.reply(ticket, ReplyHead(gzipped: Self.okHead), text.utf8.span)
         } else if path == "/headers" {
-            let lines = request.allHeaders.map { "\($0.name)=\($0.value)" }
+            let lines = request.allHeaders.fields.map { "\($0.name)=\($0.value)" }
             due.append((ticket, ([text] + lines).joined(separator: "|")))
         } else if path == "/engine" {
             due.append((ticket, request.engine.rawValue))

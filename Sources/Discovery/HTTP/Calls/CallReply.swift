@@ -26,7 +26,7 @@ package struct CallReply: Sendable {
         FieldLine.value(of: name, in: head.span).map { String(decoding: head[$0], as: UTF8.self) }
     }
 
-    package var allHeaders: [(name: String, value: String)] { FieldLine.all(in: head.span) }
+    package var allHeaders: Headers { Headers(FieldLine.all(in: head.span)) }
 
     mutating func takeBody() -> [UInt8] { exchange(&body, with: []) }
 

@@ -4,8 +4,12 @@ extension CallReply {
     /// The body without its gzip encoding, if it has one. Nil if that is broken, or would make more
     /// than `bytesMax` bytes.
     package func decodedBody(bytesMax: Int) -> [UInt8]? {
+        isGzipped ? Self.gunzip(body, bytesMax: bytesMax) : body
+    }
+
+    package var isGzipped: Bool {
         let coding = header("Content-Encoding")?.lowercased()
-        return coding == "gzip" || coding == "x-gzip" ? Self.gunzip(body, bytesMax: bytesMax) : body
+        return coding == "gzip" || coding == "x-gzip"
     }
 
     private static let pieceBytes = 64 * 1024

@@ -75,6 +75,9 @@ package struct OutgoingCall: Sendable {
             headers.append(("Content-Length", "\(body.count)"))
         }
         let line = "\(method.rawValue.uppercased()) \(target) HTTP/1.1"
-        return headLines(line, headers) + "\r\n".utf8 + body
+        var bytes = headLines(line, headers)
+        bytes.append("\r\n".utf8.span)
+        bytes.append(body.span)
+        return bytes
     }
 }

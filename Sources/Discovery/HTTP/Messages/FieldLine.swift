@@ -4,6 +4,8 @@ struct FieldLine {
     /// Without the white space around it.
     let value: Range<Int>
 
+    static let usualHeaderCount = 10
+
     @inline(__always)
     init(_ line: Range<Int>, of bytes: Span<UInt8>) throws(Violation) {
         var colon = line.lowerBound &+ Self.usualCount(in: bytes, from: line.lowerBound)
@@ -77,13 +79,19 @@ struct FieldLine {
     /// All headers of a head that has been read before.
     static func all(in head: Span<UInt8>) -> [(name: String, value: String)] {
         var headers: [(name: String, value: String)] = []
+        headers.reserveCapacity(usualHeaderCount)
         forEach(in: head) { headers.append((text(head.extracting($0)), text(head.extracting($1)))) }
         return headers
     }
 
     /// A name or a value as text. A tab becomes a space, so that `headLines` takes the text.
     static func text(_ bytes: Span<UInt8>) -> String {
-        String(decoding: bytes.indices.map { bytes[$0] == 0x09 ? 0x20 : bytes[$0] }, as: UTF8.self)
+        unsafe String(unsafeUninitializedCapacity: bytes.count) { text in
+            for index in bytes.indices {
+                unsafe text[index] = bytes[index] == 0x09 ? 0x20 : bytes[index]
+            }
+            return bytes.count
+        }
     }
 
     /// How many bytes the token at the start has.
@@ -118,10 +126,21 @@ extension Span<UInt8> {
 /// Returns a first line and headers, each with its line end. A control byte in a text is a
 /// programming error and traps.
 func headLines(_ first: String, _ headers: [(name: String, value: String)]) -> [UInt8] {
-    var bytes: [UInt8] = []
-    for line in [first] + headers.map({ "\($0.name): \($0.value)" }) {
-        precondition(line.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }, "control byte in \(line)")
-        bytes += "\(line)\r\n".utf8
+    func write(_ text: String, _ end: StaticString, to out: inout OutputSpan<UInt8>) {
+        let bytes = text.utf8.span
+        let isPlain = bytes.indices.allSatisfy { bytes[$0] >= 0x20 && bytes[$0] != 0x7F }
+        precondition(isPlain, "control byte in \(text)")
+        out.write(bytes)
+        out.write(end)
+    }
+    let count = headers.reduce(first.utf8.count + 2) { $0 + $1.0.utf8.count + $1.1.utf8.count + 4 }
+    // The callers append a few more bytes.
+    let bytes = [UInt8](capacity: count + 8) { out in
+        write(first, "\r\n", to: &out)
+        for (name, value) in headers {
+            write(name, ": ", to: &out)
+            write(value, "\r\n", to: &out)
+        }
     }
     return bytes
 }

@@ -13,6 +13,7 @@ package final class ReplyHead: Sendable {
     /// A smaller body fits into a few packets, and is never compressed.
     package static let gzipBytesMin = 16 * 1024
     private let isGzipped: Bool
+    private static let dateName = "Date: "
 
     /// `headers` must not contain Date, Content-Length, Vary or Connection: the engine adds them.
     /// An empty `contentType` is left out. A control byte in a text is a programming error and
@@ -27,16 +28,24 @@ package final class ReplyHead: Sendable {
         hasBody = status != 204 && status != 304
         let type = hasBody && !contentType.isEmpty ? [("Content-Type", contentType)] : []
         fields = type + headers
-        text = headLines("HTTP/1.1 \(status) \(reason)", fields) + "Date: ".utf8
+        var lines = headLines("HTTP/1.1 \(status) \(reason)", fields)
+        lines.append(Self.dateName.utf8.span)
+        text = lines
     }
 
     /// The same head for a body of `SharedBody.gzipped`.
-    package init(gzipped plain: ReplyHead) {
-        (status, closes, hasBody) = (plain.status, plain.closes, plain.hasBody)
-        (reason, fields) = (plain.reason, plain.fields + [("Content-Encoding", "gzip")])
-        isGzipped = true
-        let headers = "Content-Encoding: gzip\r\nDate: "
-        text = Array(plain.text.dropLast("Date: ".utf8.count)) + headers.utf8
+    package convenience init(gzipped plain: ReplyHead) {
+        self.init(plain, adding: ("Content-Encoding", "gzip"))
+    }
+
+    package init(_ head: ReplyHead, adding field: Headers.Field) {
+        (status, closes, hasBody) = (head.status, head.closes, head.hasBody)
+        (reason, fields) = (head.reason, head.fields + [field])
+        isGzipped = head.isGzipped || field.name == "Content-Encoding"
+        var lines = Array(head.text.dropLast(Self.dateName.utf8.count))
+        lines.append(headLines(field.name + ": " + field.value, []).span)
+        lines.append(Self.dateName.utf8.span)
+        text = lines
     }
 
     /// Whether a reply with a body of this length has a Vary header. A cache must know of the other

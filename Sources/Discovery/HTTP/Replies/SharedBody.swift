@@ -1,3 +1,4 @@
+internal import Glibc
 internal import Synchronization
 
 /// Immutable bytes of a reply: made once, and sent to any number of connections.
@@ -13,9 +14,12 @@ package final class SharedBody: Sendable {
         /// Memory needed besides the bytes: this object, and the head of the array.
         private static let overhead = 112
 
-        init(_ contents: Span<UInt8>, in memory: MemoryBudget?) {
-            bytes = Array(copying: contents)
-            self.memory = memory
+        convenience init(_ contents: Span<UInt8>, in memory: MemoryBudget?) {
+            self.init(taking: Array(copying: contents), in: memory)
+        }
+
+        init(taking bytes: [UInt8], in memory: MemoryBudget?) {
+            (self.bytes, self.memory) = (bytes, memory)
             memory?.charge(bytes.count + Self.overhead)
         }
 
@@ -38,6 +42,22 @@ package final class SharedBody: Sendable {
     package init(_ contents: ArraySlice<UInt8>, in memory: MemoryBudget? = nil) {
         pieces = contents.isEmpty ? [] : [Piece(contents.span, in: memory)]
         count = contents.count
+    }
+
+    /// Without a copy, unless the array has much room to spare, which nothing would charge.
+    package convenience init(taking bytes: [UInt8], in memory: MemoryBudget?) {
+        let isTight = bytes.capacity - bytes.count <= 64 + bytes.count / 8
+        let bytes = isTight ? bytes : Array(copying: bytes.span)
+        self.init(pieces: bytes.isEmpty ? [] : [Piece(taking: bytes, in: memory)])
+    }
+
+    /// False also for equal bytes that are cut into other pieces.
+    package func hasSamePieces(as other: SharedBody) -> Bool {
+        pieces.elementsEqual(other.pieces) { $0 === $1 || Self.isEqual($0.bytes, $1.bytes) }
+    }
+
+    private static func isEqual(_ one: [UInt8], _ other: [UInt8]) -> Bool {
+        unsafe one.count == other.count && memcmp(one, other, one.count) == 0
     }
 
     init(pieces: [Piece]) {

@@ -62,10 +62,11 @@ package enum Method: String, Sendable {
     }
 
     /// A copy of all headers, in their order.
-    package var allHeaders: [(name: String, value: String)] {
-        var headers: [(name: String, value: String)] = []
-        parsed.forEachHeader { headers.append((FieldLine.text($0), FieldLine.text($1))) }
-        return headers
+    package var allHeaders: Headers {
+        var fields: [Headers.Field] = []
+        fields.reserveCapacity(FieldLine.usualHeaderCount)
+        parsed.forEachHeader { fields.append((FieldLine.text($0), FieldLine.text($1))) }
+        return Headers(fields)
     }
 
     /// The client's address as a literal, without the port.
@@ -73,6 +74,9 @@ package enum Method: String, Sendable {
 
     /// Whether a trusted proxy has named the client.
     package var isForwarded: Bool { forwarded != nil }
+
+    /// Whether the sender may name a client.
+    package var isFromTrustedProxy: Bool { connection.proxies != nil }
 
     package var source: SourceAddress { forwarded?.address.source ?? connection.source }
 

@@ -84,7 +84,7 @@ struct ConsulAgent {
                 checks.all.removeAll { old in !service.checks.contains { $0.id == old.id } }
                 checks.fixed = []
             }
-            for check in service.checks { checks.add(check) }
+            for check in service.checks { checks.add(check.aged(by: caller.age)) }
             let key = try service.key(env: asked.env, zone: found.instance?.zone ?? caller.zone)
             let former = found.replaced + (found.instance.map { [$0] } ?? [])
             var registration = try checks.registration(
@@ -145,7 +145,8 @@ struct ConsulAgent {
         let asked = try idQuery(.ttl(id), .heartbeat)
         // A heartbeat does not wait until the node is ready: the refusal is what fills it.
         return .lookup(.id(asked)) { found, batch in
-            guard let instance = found.instance, instance.index(ofCheck: asked.id) != nil else {
+            guard let instance = found.instance, let index = instance.index(ofCheck: asked.id)
+            else {
                 if !found.isComplete || found.withholdsEmptyUntil > Clocks.now.monotonic {
                     context.refusedProviders.note(caller.program, at: Clocks.now.monotonic)
                 }
@@ -153,6 +154,10 @@ struct ConsulAgent {
                     500,
                     "CheckID \"\(Message.quote(id))\" does not have associated TTL, for this caller"
                 )
+            }
+            // A report that `forward` has kept for longer than its TTL proves no life.
+            if state != .critical, caller.age > instance.declared.checks[index].interval {
+                return .text(200, "")
             }
             let own = Self.take(report, for: asked, of: instance, found, &batch)
             guard state == .passing, !found.namesakes.isEmpty else { return own }
@@ -211,7 +216,7 @@ struct ConsulAgent {
     func register(check body: ConsulObject) throws(Rejection) -> Decoded {
         guard let name = try body.name("Name") else { throw Rejection("Missing check name") }
         let id = try body.name(body.has("ID") ? "ID" : "CheckID")
-        let check = try ConsulCheck(body, id: id ?? name)
+        let check = try ConsulCheck(body, id: id ?? name).aged(by: caller.age)
         guard let service = try body.name("ServiceID") else {
             return try register(ofMachine: check)
         }

@@ -11,6 +11,8 @@ struct ConsulCaller {
     let address: String
     /// Whether a proxy has passed the request on that is not in `httpServer.trusted_proxies`.
     private(set) var isProxy = false
+    /// For how long `discovery forward` has kept the request.
+    private(set) var age = TimeSpan.zero
     private var userAgent: UInt64 = 0
 
     /// Tells the programs of a machine apart, as far as their libraries differ.
@@ -25,6 +27,10 @@ struct ConsulCaller {
         userAgent = request.withHeader("User-Agent") { value in
             if let value { ByteHash.common.wide(value) } else { 0 }
         }
+        let milliseconds = WebPages.text(of: NodeStatement.ageHeader, in: request)
+        age =
+            Int64(milliseconds.flatMap { UInt64($0) }.map(Int32.init(clamping:)) ?? 0)
+            * TimeSpan.millisecond
         // A proxy on the client's own machine names loopback, or that machine.
         let last = String(decoding: header, as: UTF8.self).split { $0 == "," || $0 == " " }.last
         isProxy = !request.isForwarded && last.map { !Self.isLoopback($0) && $0 != address } == true

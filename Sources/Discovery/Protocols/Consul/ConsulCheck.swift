@@ -96,6 +96,19 @@ extension ConsulCheck {
         (declaration, headers) = (probe.check.declaration, probe.headers)
     }
 
+    /// Without its initial status, if the check would have had another result since.
+    func aged(by age: TimeSpan) -> ConsulCheck {
+        guard age > .zero, var check = declared, age > check.interval else { return self }
+        var aged = self
+        if isTTL {
+            aged.report = Report(.critical, output: nil)
+        } else {
+            check.startsCritical = true
+            aged.declaration = check.declaration
+        }
+        return aged
+    }
+
     private static func duration(_ milliseconds: Int, in range: ClosedRange<Int>) -> TimeSpan {
         Int64(min(max(milliseconds, range.lowerBound), range.upperBound)) * TimeSpan.millisecond
     }
@@ -117,8 +130,9 @@ extension ConsulCheck {
     var interval: String { probe.map { Self.text(of: $0.interval) } ?? "" }
     var timeout: String { probe.map { Self.text(of: $0.timeout) } ?? "" }
 
-    private var probe: Check? {
-        if isTTL { return nil }
+    private var probe: Check? { isTTL ? nil : declared }
+
+    private var declared: Check? {
         // An update can declare a target that refers to the instance's address. Any will do here.
         return Declarations(
             metadata: [

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 
 /// `X-Consul-Index`: the time at which a response became what it is, and three digits of its hash.
 ///
@@ -163,7 +164,10 @@ extension ResponseHead {
             headers: [
                 ("X-Consul-Index", "\(version.index)"), ("X-Consul-Knownleader", "true"),
                 ("X-Consul-Lastcontact", "0"), ForeignRecord.nodeHeader,
-            ], version: version)
+            ], version: version,
+            lists: [
+                .init(version: version.index, ConsulIndex(version.index).isBlank ? .empty : .filled)
+            ])
     }
 
     fileprivate func withIndex(_ index: ConsulIndex) -> ResponseHead? {

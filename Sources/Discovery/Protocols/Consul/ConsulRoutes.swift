@@ -24,13 +24,15 @@ struct ConsulRoutes {
         ]
         return paths.map { kind, path in
             let isForConnect = path.contains("/connect/")
-            return HTTPRoute(
+            var route = HTTPRoute(
                 "consul/\(Self.name(of: path))", [.get], "/v1/\(path)", .query, encoder: Self.errors
             ) { request, path, batch throws(Rejection) in
                 try ConsulRead(
                     kind, path, ConsulCaller(request, context), isForConnect: isForConnect
                 ).decoded(&batch, encoders)
             }
+            route.showsCaller = [.nodeChecks, .nodeMap, .nodeList].contains(kind)
+            return route
         }
     }
 
@@ -148,7 +150,7 @@ struct ConsulRoutes {
                 return try .ifMalformed(error)
             }
         }
-        route.logsRefusals = isWrite
+        (route.logsRefusals, route.showsCaller) = (isWrite, path.hasPrefix("agent/"))
         return route
     }
 }

@@ -6,6 +6,16 @@ package struct ConsulSubject {
     package let namespace: String?
     package let checks: [String]
 
+    /// Whether a node would take the body of `check/update`.
+    package static func isReport(_ body: Span<UInt8>) -> Bool {
+        do throws(Rejection) {
+            let status = try ConsulObject(try ConsulObject.tree(body), at: "").text("Status")
+            return ConsulCheck.state(named: status ?? "") != nil
+        } catch {
+            return false
+        }
+    }
+
     /// Nil if a node would refuse the body.
     package init?(_ body: Span<UInt8>, isOfCheck: Bool) {
         do throws(Rejection) {

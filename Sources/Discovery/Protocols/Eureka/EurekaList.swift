@@ -46,9 +46,12 @@ struct EurekaList: ResponseEncoder, ListForm {
                     "applications",
                     ["versions__delta": "\(view.latest)", "apps__hashcode": catalog.hash],
                     list: "application")
-                return try write("applications", frame, to: &body) { body throws(MemoryShortage) in
-                    try catalog.entries.append(to: &body)
+                let head = try write("applications", frame, to: &body) {
+                    body throws(MemoryShortage) in try catalog.entries.append(to: &body)
                 }
+                let isEmpty = catalog.hash.isEmpty
+                return ResponseHead(
+                    head, lists: [.init(version: view.latest, isEmpty ? .empty : .filled)])
             }
         default: return StatusEncoder().encode(outcome, into: &body)
         }

@@ -209,7 +209,7 @@ struct EurekaRegistration {
 
     /// Eureka in effect waits twice the duration, so settings that leave no room for a lost
     /// heartbeat work there.
-    private var leaseSeconds: Int {
+    var leaseSeconds: Int {
         let (duration, interval) = (Int(record.leaseSeconds), Int(record.renewalSeconds))
         return min(max(5, min(2 * duration, max(duration, 3 * interval))), 3_600)
     }

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Writes responses as bilibili nodes do. The bytes of an app are a fragment, so all responses
@@ -27,6 +28,9 @@ struct NativeEncoder: ResponseEncoder {
                 case .fragment(let view): try body.append(appFragment(of: view), of: view)
                 }
             }
+            return ResponseHead(
+                NativeHeads.head(code: format.code(of: outcome)),
+                lists: Self.statedLists(views, missing))
         case .everything(let view):
             try body.stream { out, spill throws(MemoryShortage) in
                 try RegistryWriter.append(view, as: format, to: &out, spill)
@@ -34,6 +38,22 @@ struct NativeEncoder: ResponseEncoder {
         default: ResponseWriter.append(outcome, as: format, to: &body.bytes)
         }
         return NativeHeads.head(code: format.code(of: outcome))
+    }
+
+    private static func statedLists(_ views: [AppView], _ missing: [MissingApp])
+        -> [NodeStatement.List]
+    {
+        var lists: [NodeStatement.List] = []
+        lists.reserveCapacity(views.count + missing.count)
+        for view in views where view.delta == nil {
+            let app = view.app.packed[view.app.appid.range]
+            lists.append(
+                .init(app: app, version: view.latest, view.instanceCount == 0 ? .empty : .filled))
+        }
+        for app in missing {
+            lists.append(.init(app: app.key.packed[app.key.appid.range], version: 0, .missing))
+        }
+        return lists
     }
 
     func fragment(of view: AppView) -> (any FragmentEncoder)? { appFragment(of: view) }

@@ -62,7 +62,8 @@ final class Gateway {
         switch request.withTarget({ path, _ in router.find(method, path) }) {
         case .failed where isAdmin: context.admin.answer(request, authorizer.peers, on: loop)
         case .failed(let response, let row):
-            loop.reply(ticket, response.head.http, response.body)
+            let head = stated(response.head, for: audience(of: request, nil))
+            loop.reply(ticket, head, response.body)
             responses.append(.init(row: row, code: response.head.code, start: now))
         case .found(let entry, let parameters):
             var entered = PendingRequest(
@@ -70,8 +71,10 @@ final class Gateway {
                 start: request.wasPostponed ? pending.start(inSlotOf: ticket) ?? now : now,
                 encoder: entry.route.encoder)
             entered.logsRefusal = entry.route.logsRefusals
+            entered.audience = audience(of: request, entry)
             let mark = batch.mark
             do throws(Rejection) {
+                if entered.audience != nil { try refuseIfLate(request) }
                 switch try admit(request, entry, parameters, &entered, &batch) {
                 case .submitted: return pending.insert(consume entered)
                 case .postponed: pending.insert(entered)

@@ -1,5 +1,6 @@
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// What the gateways of all loops share.

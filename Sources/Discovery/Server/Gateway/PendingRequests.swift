@@ -15,8 +15,13 @@ struct PendingRequest {
     var waitStart: UInt64?
     var acceptsGzip = false
     var logsRefusal = false
+    /// Nil unless the client has asked for a `NodeStatement`.
+    var audience: StatementAudience?
     var sequel: Sequel?
 }
+
+/// Who would get the same response through the same proxy.
+enum StatementAudience { case everybody, caller }
 
 /// The pending requests of one loop.
 struct PendingRequests {

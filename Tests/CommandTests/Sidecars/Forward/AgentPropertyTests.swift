@@ -39,27 +39,22 @@ struct AgentPropertyTests {
 
         private func carryOut(_ request: AgentRequest) -> AgentResponse? {
             if request.method == .get {
-                let isHeld = request.consulIndex == index && request.parameter("wait") != "1ms"
+                let isHeld = request.consulIndex == index && request.query["wait"] != "1ms"
                 return isHeld ? nil : .consul(index: index)
             }
-            let name = request.parameter("name") ?? ""
-            let port = Int(request.parameter("port") ?? "") ?? 0
+            let name = request.query["name"] ?? ""
+            let port = Int(request.query["port"] ?? "") ?? 0
             if request.route == .renew {
                 let provider = providers.first { $0.name == name }
-                let isOwn = ports[name].map { provider?.candidates.contains($0) == true }
+                // The agent's own heartbeat has the port of the registration that it follows.
+                let expected = port == 0 ? provider?.candidates ?? [] : [port]
+                let isOwn = ports[name].map(expected.contains)
                 #expect(isOwn != false, "a heartbeat renews the record of a predecessor")
                 return .native(isOwn == nil ? -404 : 0)
             }
-            if request.route == .register {
-                let waits = providers.contains {
-                    $0.write?.port == port && $0.write?.exchange.response == nil
-                }
-                #expect(
-                    waits || port == lastPort, "a lease is registered after its acknowledgement")
-            }
             #expect(port == 0 || applied.insert(port).inserted, "a registration is repeated")
             (ports[name], index) = (port == 0 ? nil : port, index + 1)
-            return request.isNative ? .native(0) : AgentResponse()
+            return request.route == nil ? AgentResponse() : .native(0)
         }
 
         func write(_ program: Program, isRemoval: Bool) {
@@ -91,14 +86,14 @@ struct AgentPropertyTests {
             }
             if provider.candidates == [0] { return }
             let exchange = lease(.renew, provider.name, "?name=\(provider.name)")
-            if exchange.response?.code == -404 { write(provider, isRemoval: false) }
+            if exchange.response?.isNotFound == true { write(provider, isRemoval: false) }
             world.leave(exchange)
         }
 
         func observe() {
             for program in services + providers {
                 if let (exchange, port, sent) = program.write {
-                    // Each node gets a second and a round.
+                    // A write may wait for an earlier one, which has its time at each node.
                     #expect(world.now - sent < 11 * TimeSpan.second, "a write gets no response")
                     if exchange.response?.isSuccess == true { program.candidates = [port] }
                     if exchange.response != nil { program.write = nil }
@@ -106,7 +101,7 @@ struct AgentPropertyTests {
                 guard let response = program.read?.exchange.response else { continue }
                 if program.read?.exchange.age != nil { rememberedCount += 1 }
                 program.read = nil
-                #expect(response.status == 503 || response.index ?? 0 >= max(2, program.index))
+                #expect(!response.isSuccess || response.index ?? 0 >= max(2, program.index))
                 program.index = response.index ?? program.index
             }
         }
@@ -117,19 +112,23 @@ struct AgentPropertyTests {
 
         func act() {
             let program = pick(services + providers)
-            let states: [AgentWorld.NodeState] = [.up, .up, .killed, .frozen, .unable]
+            let states: [AgentWorld.NodeState] = [
+                .up, .up, .up, .killed, .frozen, .unable, .waiting, .proxy(404), .proxy(500),
+            ]
             switch Int.random(in: 0..<100, using: &random) {
             case 0..<4: world.setAll(pick(states))
             case 4..<7:
                 world.states[Int.random(in: 0...1, using: &random)] = pick(states)
             case 7: world.isDiskFull.toggle()
             case 8:
+                // Leases mend the loss of a write that the disk has not taken, but not at once.
+                guard world.agent.writes.all.allSatisfy({ $0.duty != .kept || $0.isSaved }) else {
+                    break
+                }
                 world.restart(with: savedLists)
                 for each in services + providers { (each.write, each.read) = (nil, nil) }
             case 9..<13:
-                for key in exchange(&world.agent.lists.changes, with: [:]).keys {
-                    savedLists[key] = world.agent.lists[key]
-                }
+                for (key, list, _) in world.agent.lists.takeChanges() { savedLists[key] = list }
             case 13..<35 where program.write == nil:
                 write(program, isRemoval: Int.random(in: 0..<3, using: &random) == 0)
             case 35..<40 where !program.name.hasPrefix("p"):
@@ -145,7 +144,7 @@ struct AgentPropertyTests {
             let written = world.calls.values.filter {
                 $0.request.isWrite && $0.request.route != .renew
             }
-            .map { $0.request.parameter("name") }
+            .map { $0.request.query["name"] }
             #expect(Set(written).count == written.count, "two writes of a service are under way")
         }
     }
@@ -164,8 +163,7 @@ struct AgentPropertyTests {
             for program in run.services + run.providers {
                 #expect(program.candidates.contains(run.ports[program.name] ?? 0), "seed \(seed)")
             }
-            #expect(run.world.agent.writes.all.allSatisfy { $0.isMark }, "seed \(seed)")
-            #expect(run.world.disk.keys.sorted() == run.world.agent.writes.all.map(\.id))
+            #expect(run.world.agent.writes.all.isEmpty && run.world.disk.isEmpty, "seed \(seed)")
             for life in run.world.log.split(separator: "restart") {
                 let ends = life.filter {
                     $0.contains("last lists") || $0.contains("after an outage")

@@ -1,5 +1,6 @@
 import DiscoveryCore
 import DiscoveryHTTP
+import DiscoveryShared
 import DiscoveryWire
 import TestSupport
 import Testing
@@ -42,13 +43,16 @@ struct AgentReadTests {
     @Test func `a key leaves out only what cannot change the list`() {
         world.get(pay + "?passing&tag=blue")
         world.setAll(.killed)
-        #expect(
-            world.get(pay + "?stale&tag=blue&wait=1s&passing=&near=_agent").response?.index == 10)
+        for query in [
+            "stale&tag=blue&wait=1s&passing=&near=_agent", "tag=Blue&passing=true&ns=default",
+        ] {
+            #expect(world.get(pay + "?" + query).response?.index == 10)
+        }
         let others = [
             world.get(pay + "?passing"), world.get(pay + "?passing&tag=blue&new=1"),
-            world.get(pay + "?passing&tag=blue", [("X-Consul-Token", "t")]),
-            world.get(pay + "?passing&tag=blue", [("X-Forwarded-For", "10.0.0.9")]),
-            world.get(pay + "?passing&tag=blue", [("User-Agent", CommandAgent.name)]),
+            world.get(pay + "?passing&tag=blue", ["X-Consul-Token": "t"]),
+            world.get(pay + "?passing=false&tag=blue"),
+            world.get(pay + "?passing&tag=blue", ["User-Agent": CommandAgent.name]),
         ]
         #expect(others.allSatisfy { $0.response?.status == 503 })
     }
@@ -79,23 +83,78 @@ struct AgentReadTests {
         #expect((115...120).contains(refreshes.count))
         #expect(
             refreshes.allSatisfy {
-                $0.consulIndex == 10 && $0.header("user-agent") == CommandAgent.name
+                $0.consulIndex == 10 && $0.headers["User-Agent"] == CommandAgent.name
             })
         world.setAll(.killed)
         #expect(Int(world.get(pay).age ?? "") ?? 0 >= 3_600)
     }
 
-    @Test(arguments: [(10, 10), (70, 2)])
-    func `a node that has just returned empty wipes no list`(seconds: Int, index: Int64) {
+    @Test func `a later list replaces an earlier one, also an empty one just after an outage`() {
         world.get(pay)
         world.setAll(.killed)
         world.get(pay)
         world.setAll(.up)
         world.registry = { _ in .consul(index: 2, "[]") }
-        world.wait(seconds: seconds)
+        world.wait(seconds: 2)
         #expect(world.get(pay).text == "[]")
         world.setAll(.killed)
-        #expect(world.get(pay).response?.index == index)
+        #expect(world.get(pay).text == "[]")
+    }
+
+    @Test(arguments: [AgentWorld.NodeState.proxy(404), .proxy(500), .waiting])
+    func `a remembered list is better than an error that is not a node's`(
+        state: AgentWorld.NodeState
+    ) {
+        world.get(pay)
+        world.setAll(state)
+        #expect(world.get(pay).response?.index == 10)
+        #expect(world.get(pay + "/unseen").response?.isSuccess == false)
+        #expect(world.get("/eureka/apps/delta").response?.status == 503)
+    }
+
+    @Test func `a list that an older node has served since is forgotten`() {
+        world.get(pay)
+        world.setAll(.older)
+        #expect(world.get(pay).response?.index == 10)
+        world.setAll(.killed)
+        #expect(world.get(pay).response?.status == 503)
+    }
+
+    @Test(arguments: [false, true])
+    func `another address gets a list unless it depends on the caller`(depends: Bool) {
+        world.get(pay, ["X-Forwarded-For": "10.9.0.2"])
+        world.dependsOnCaller = depends
+        world.get(pay)
+        world.setAll(.killed)
+        #expect(world.get(pay).response?.index == 10)
+        #expect(world.get(pay, ["X-Forwarded-For": "10.9.0.3"]).response?.isSuccess == !depends)
+    }
+
+    @Test func `the lists of another token are read again`() {
+        world.get(pay)
+        world.setAll(.killed)
+        world.agent.lists.noteNewToken(at: world.now)
+        #expect(world.get(pay).response?.status == 503)
+        world.setAll(.up)
+        world.wait(seconds: 3)
+        world.setAll(.killed)
+        #expect(world.get(pay).response?.index == 10)
+    }
+
+    @Test(arguments: [
+        ("consistent", "", false), ("stale&max_stale=2s", "", false), ("max_stale=1m", "", true),
+        ("cached", "max-age=2", false), ("cached", "max-age=2, stale-if-error=60", true),
+        ("stale", "no-cache, max-age=0", true),
+    ])
+    func `a read that demands fresh data gets no old list`(
+        query: String, control: String, isServed: Bool
+    ) {
+        world.get(pay)
+        world.setAll(.killed)
+        world.wait(seconds: 5)
+        let response = world.get("\(pay)?\(query)", ["Cache-Control": control]).response
+        #expect(response?.status == (isServed ? 200 : 503))
+        #expect(response?.headers["X-Consul-LastContact"] == (isServed ? "5000" : nil))
     }
 
     @Test func `a client that varies a parameter causes a bounded number of refreshes`() {
@@ -127,7 +186,10 @@ struct AgentReadTests {
 
     @Test func `each app of a poll is remembered whole, without its cursor`() throws {
         let cart = AgentResponse.app(7, more: #""cursor":"c-1","#)
-        world.registry = { _ in .polls(#""cart":\#(cart),"pay":\#(AgentResponse.app(5))"#) }
+        world.registry = { _ in
+            .polls(#""cart":\#(cart),"pay":\#(AgentResponse.app(5))"#).stating(
+                .app("cart", 7), .app("pay", 5))
+        }
         _ = polls("appid=pay&latest_timestamp=0&appid=cart&latest_timestamp=0")
         world.registry = { _ in .polls(#""cart":{"base":"c-1","latest_timestamp":8}"#) }
         _ = polls("appid=cart&latest_timestamp=7&cursor=c-1")
@@ -150,22 +212,55 @@ struct AgentReadTests {
         let target = "/discovery/polls?env=dev&appid=pay&latest_timestamp=0"
         var latest: Int64? = 5
         world.registry = { request in
-            guard let latest else { return .native(request.route == .poll ? -404 : -304) }
+            guard let latest else {
+                return request.route == .poll
+                    ? .native(-404).stating(.app("pay", 0, .missing)) : .native(-304)
+            }
             let isPlain = request.route == .poll || agent == "curl"
             let app = AgentResponse.app(latest, more: isPlain ? #""scheduler":{},"# : "")
-            return request.route == .poll
-                ? .native(0, data: Array(app.utf8)) : .polls(#""pay":\#(app)"#)
+            let response: AgentResponse =
+                request.route == .poll
+                ? .native(0, data: [SharedBody(app)]) : .polls(#""pay":\#(app)"#)
+            return response.stating(.app("pay", latest))
         }
-        world.get(target, [("User-Agent", agent)])
+        world.get(target, ["User-Agent": agent])
         for next in [6, nil] as [Int64?] {
             latest = next
             world.setAll(.up)
             world.wait(seconds: 100)
             world.setAll(.killed)
-            let text = world.get(target, [("User-Agent", agent)]).text
+            let text = world.get(target, ["User-Agent": agent]).text
             #expect(text.contains(#""latest_timestamp":6"#) == (next != nil))
             #expect(text.contains("scheduler") == (next != nil && agent == "curl"))
         }
+    }
+
+    @Test func `an empty list of any length is no news`() {
+        let empty = #""pay":{"instances":{},"scheduler":"\#(String(repeating: "x", count: 300))"}"#
+        world.registry = { _ in .polls(empty).stating(.app("pay", 5, .empty)) }
+        _ = polls("appid=pay&latest_timestamp=0")
+        world.setAll(.killed)
+        #expect(polls("appid=pay&latest_timestamp=0").response == nil)
+    }
+
+    @Test func `a poll beyond a node's limit is only passed on, and displaces no list`() {
+        world.get(pay)
+        world.setAll(.killed)
+        let (apps, stamps) = ((0...1_000).map { "a\($0)" }, Array(repeating: "0", count: 1_001))
+        let query =
+            "appid=\(apps.joined(separator: ","))&latest_timestamp=\(stamps.joined(separator: ","))"
+        #expect(AgentRequest(.get, "/discovery/polls?env=dev&" + query).kind.keys.isEmpty)
+        #expect(polls(query).response?.code == -503 && world.get(pay).response?.index == 10)
+    }
+
+    @Test func `a statement stays small, and says that it lacks lists`() {
+        var statement = NodeStatement(ClusterIdentity(env: "d&v", name: "sh op"), zone: "z=1")
+        statement.lists = (0..<1_000).map { .app("a:&\u{E4}\($0)", .max) }
+        let read = NodeStatement(text: statement.text)
+        #expect(statement.text.utf8.count < 3_500 && read.hasMoreLists && read.zone == "z=1")
+        #expect(read.cluster == statement.cluster && read.lists.count > 50)
+        #expect(
+            zip(read.lists, statement.lists).allSatisfy { $0.app == $1.app && $0.version == .max })
     }
 
     @Test func `a slow list reaches a poll with a short hold`() {
@@ -173,13 +268,16 @@ struct AgentReadTests {
         world.setAll(.slow(800 * TimeSpan.millisecond))
         let poll = world.get(
             "/discovery/polls?env=dev&appid=pay&latest_timestamp=0",
-            [(AgentRequest.holdHeader, "100")])
+            ["x1-bmspy-timeout": "100"])
         world.wait(seconds: 1)
         #expect(poll.response?.code == 0)
     }
 
     @Test func `a client that joins its apps gets all of them or an error`() {
-        world.registry = { _ in .polls(#""pay":\#(AgentResponse.app(5))"#, missing: #""gone""#) }
+        world.registry = { _ in
+            .polls(#""pay":\#(AgentResponse.app(5))"#).stating(
+                .app("pay", 5), .app("gone", 0, .missing))
+        }
         _ = polls("appid=pay,gone&latest_timestamp=0,0")
         world.setAll(.killed)
         #expect(polls("appid=pay,unseen&latest_timestamp=0,0").response?.code == -503)
@@ -190,7 +288,7 @@ struct AgentReadTests {
         world.registry = { _ in nil }
         let poll = world.get(
             "/discovery/polls?env=dev&appid=infra.discovery&latest_timestamp=5",
-            [(AgentRequest.holdHeader, "9000")])
+            ["x1-bmspy-timeout": "9000"])
         world.setAll(.frozen)
         world.wait(seconds: 9)
         #expect(poll.response == nil && world.calls.count == 1)
@@ -214,10 +312,10 @@ struct AgentReadTests {
 
     @Test func `all apps are read again only after a delta has changed, and once more by clients`()
     {
-        var version = 1
+        var version: Int64 = 1
         world.registry = { _ in
             let start = "<versions__delta>\(version)</versions__delta><apps__hashcode>UP_1_<"
-            return AgentResponse(body: Array((start + AgentResponse.padding).utf8))
+            return AgentResponse(body: SharedBody(start)).stating(.init(version: version, .filled))
         }
         world.get("/eureka/v2/apps/")
         world.wait(seconds: 70)
@@ -228,7 +326,7 @@ struct AgentReadTests {
                 + ["/eureka/apps"])
         world.setAll(.killed)
         #expect(world.get("/eureka/apps/delta").response?.status == 503)
-        #expect(world.get("/eureka/apps", [("Accept", "application/json")]).response?.status == 503)
+        #expect(world.get("/eureka/apps", ["Accept": "application/json"]).response?.status == 503)
         #expect(world.get("/eureka/apps").text.hasPrefix("<versions__delta>2<"))
         world.setAll(.up)
         for (seconds, isSpoilt) in [(200, false), (30, false), (30, true), (60, true), (30, false)]

@@ -1,5 +1,6 @@
 import DiscoveryCore
 import DiscoveryHTTP
+import DiscoveryShared
 import DiscoveryWire
 import TestSupport
 import Testing
@@ -33,7 +34,7 @@ struct AgentWriteTests {
             world.served.last?.path == "/v1/agent/service/deregister/large" && world.disk.isEmpty)
     }
 
-    @Test func `a crash loop keeps one deregistration, one registration and its check`() {
+    @Test func `a crash loop ends in one registration, which replaces the checks, and its check`() {
         world.setAll(.killed)
         for port in 1...2_000 {
             world.put("service/deregister/web")
@@ -43,8 +44,9 @@ struct AgentWriteTests {
             }
         }
         #expect(
-            deliveredPaths() == ["service/deregister/web", "service/register", "check/register"])
-        #expect(world.served[1].body.ends(with: "2000}"))
+            world.disk.count == 3 && deliveredPaths() == ["service/register", "check/register"])
+        #expect(world.served[0].body.ends(with: "2000}") && world.disk.isEmpty)
+        #expect(world.served[0].query["replace-existing-checks"] != nil)
     }
 
     @Test func `a check's deregistration stays behind the service that brings the check`() {
@@ -62,8 +64,8 @@ struct AgentWriteTests {
     @Test func `a write with another token replaces nothing, and its refusal is logged`() {
         world.setAll(.killed)
         register("web")
-        world.put("service/deregister/web", "", [("X-Consul-Token", "of another team")])
-        world.registry = { AgentResponse(status: $0.credentials.isEmpty ? 200 : 403) }
+        world.put("service/deregister/web", "", ["X-Consul-Token": "of another team"])
+        world.registry = { AgentResponse(status: $0.tokens.isEmpty ? 200 : 403) }
         #expect(deliveredPaths() == ["service/register", "service/deregister/web"])
         #expect(world.log.last?.contains("deregistration of web is dropped") == true)
     }
@@ -75,30 +77,115 @@ struct AgentWriteTests {
         #expect(deliveredPaths() == ["service/deregister/web"])
     }
 
-    @Test func `a lease is registered by its next heartbeat, and a dead program never`() {
+    @Test func `a deregistration still goes out if a node refuses the registration behind it`() {
         world.setAll(.killed)
-        #expect(["alive", "dead"].map { world.native(.register, $0).response?.code } == [0, 0])
-        #expect(world.native(.renew, "alive").response?.code == 0)
-        world.registry = { _ in .native(0) }
-        #expect(deliveredPaths().isEmpty)
-        let codes = [.renew, .register, Route.renew].map {
-            world.native($0, "alive").response?.code
+        world.put("service/deregister/web")
+        register("web")
+        world.registry = { AgentResponse(status: $0.path.hasSuffix("/register") ? 500 : 200) }
+        #expect(deliveredPaths() == ["service/register", "service/deregister/web"])
+        #expect(world.log.last?.contains("registration of web is dropped") == true)
+    }
+
+    @Test(arguments: 0..<30)
+    func `a write that was given up never arrives behind its successor`(tenths: Int) {
+        world.deliversLate = true
+        world.states[0] = .frozen
+        world.get("/v1/status/leader")
+        world.wait(tenths * 100 * TimeSpan.millisecond)
+        world.put("service/deregister/web")
+        register("web")
+        while world.served.last?.path != "/v1/agent/service/register" {
+            world.wait(100 * TimeSpan.millisecond)
         }
-        #expect(codes == [-404, 0, 0] && world.served.map(\.route) == [.register, .renew])
+        world.states[0] = .up
+        world.wait(100 * TimeSpan.millisecond)
+        #expect(deliveredPaths().last == "service/register")
     }
 
-    @Test func `a program's deregistration is delivered although a successor has registered`() {
+    @Test func `a node whose clock jumps ahead still takes a write at once`() {
+        world.states[1] = .killed
+        world.clockErrors[0] = 3_600_000
+        #expect(register("web").response?.status == 200 && world.served.count == 1)
+    }
+
+    @Test func `a check and a report follow a later registration of their service`() {
         world.setAll(.killed)
-        for _ in 0..<3 { for route in [Route.cancel, .register] { world.native(route, "h") } }
-        world.registry = { _ in .native(0) }
-        #expect(deliveredPaths() == [Route.cancel.path])
+        register("web", #","Check":{"TTL":"9s"}"#)
+        world.put("check/register", #"{"Name":"c","ServiceID":"web","TTL":"9s"}"#)
+        world.put("check/pass/service:web")
+        register("web", #","Check":{"TTL":"9s"}"#)
+        let paths = deliveredPaths()
+        #expect(paths.first == "service/register" && paths.count == 3)
     }
 
-    @Test func `a kept registration that a proxy does not know is logged as dropped`() {
+    @Test func `only the last report goes out, with its age, and equal ones cost no sync`() {
+        world.setAll(.killed)
+        world.put("check/update/c", #"{"Status":"critical"}"#)
+        for _ in 0..<5 {
+            #expect(world.put("check/pass/c").response?.status == 200)
+            world.wait(seconds: 10)
+        }
+        world.restart()
+        #expect(deliveredPaths() == ["check/pass/c"] && world.syncCount == 2)
+        #expect(
+            (10_000...11_000).contains(Int(world.served[0].headers["Discovery-Age"] ?? "") ?? 0))
+    }
+
+    @Test(arguments: [404, 500, 502])
+    func `a proxy's error neither ends a kept write nor refuses a new one`(status: Int) {
+        world.setAll(.killed)
+        world.put("service/deregister/old")
+        world.setAll(.proxy(status))
+        world.wait(seconds: 10)
+        #expect(register("new").response?.status == 200 && world.disk.count == 2)
+        #expect(deliveredPaths() == ["service/deregister/old", "service/register"])
+    }
+
+    @Test func `a proxy's denial, and its 404 for a heartbeat, are passed on`() {
+        world.setAll(.proxy(403))
+        #expect(register("web").response?.status == 403)
+        world.setAll(.proxy(404))
+        #expect(world.send(AgentRequest(.put, "/eureka/apps/A/one")).response?.status == 404)
+        #expect(world.put("check/pass/c").response?.status == 404 && world.disk.isEmpty)
+    }
+
+    @Test func `in front of older nodes the agent passes their errors on, and says so once`() {
+        world.setAll(.older)
+        world.wait(seconds: 31)
+        world.registry = { _ in AgentResponse(status: 500) }
+        #expect(world.put("check/pass/unknown").response?.status == 500)
+        world.setAll(.killed)
+        #expect(["good", "bad"].map { register($0).response?.status } == [200, 200])
+        world.registry = { AgentResponse(status: $0.body.ends(with: #"bad"}"#) ? 500 : 200) }
+        world.setAll(.older)
+        world.wait(seconds: 5)
+        #expect(world.disk.isEmpty && world.log.last?.contains("of bad is dropped") == true)
+        #expect(world.log.count { $0.contains("plain proxy") } == 1)
+    }
+
+    @Test(arguments: [("dev", "", true), ("prod", "", false), ("dev", "shop", true)])
+    func `a kept write goes to a new address of its own cluster only`(
+        env: String, name: String, isDelivered: Bool
+    ) {
         world.setAll(.killed)
         register("web")
-        world.registry = { _ in AgentResponse(status: 404) }
-        #expect(deliveredPaths().count == 1 && world.log.last?.contains("is dropped") == true)
+        (world.states[2], world.clusters[2]) = (.up, ClusterIdentity(env: env, name: name))
+        world.restart(given: 2..<3)
+        world.wait(seconds: 3)
+        #expect(world.served.count == (isDelivered ? 1 : 0) && world.disk.isEmpty == isDelivered)
+        #expect(world.log.last?.contains("another cluster") != isDelivered)
+    }
+
+    @Test func `a write that was kept before any node responded goes only to the same addresses`() {
+        world.setAll(.killed)
+        world.restart()
+        register("web", #","Check":{"TTL":"9s"}"#)
+        world.states[2] = .up
+        world.restart(given: 2..<3)
+        world.put("check/pass/service:web")
+        world.wait(seconds: 3)
+        world.restart()
+        #expect(deliveredPaths() == ["check/pass/service:web", "service/register"])
     }
 
     @Test func `a client with a lease learns why a node refuses it`() {
@@ -116,18 +203,25 @@ struct AgentWriteTests {
 
     @Test func `nothing is acknowledged that could not be kept, or that nobody would repeat`() {
         world.setAll(.killed)
-        let command = [(name: "User-Agent", value: CommandAgent.name)]
+        let command: Headers = ["User-Agent": CommandAgent.name]
         let refused = [
             world.native(.register, "h", #"&metadata={"discovery.lease":"permanent"}"#),
             world.native(.cancel, "h", headers: command), world.native(.set, "h"),
             world.native(.register, ""), world.put("service/register", #"{"Port":80}"#),
-            world.put("check/fail/c"), world.put("check/update/c", #"{"Status":"critical"}"#),
+            world.put("check/update/c", #"{"Status":"unknown"}"#),
             world.put("service/maintenance/web?enable=true"),
         ]
         #expect(refused.allSatisfy { $0.response?.isUnable == true })
         world.isDiskFull = true
         #expect(register("web").response?.status == 503)
         #expect(world.log.last?.contains("the disk is full") == true && deliveredPaths().isEmpty)
+    }
+
+    @Test func `a write with a lease is kept in memory if the disk is full`() {
+        (world.isDiskFull, world.registry) = (true, { _ in .native(0) })
+        world.setAll(.killed)
+        #expect(world.native(.cancel, "h").response?.code == 0)
+        #expect(deliveredPaths() == [Route.cancel.path])
     }
 
     @Test func `the kept writes are bounded`() {
@@ -138,11 +232,11 @@ struct AgentWriteTests {
         #expect(statuses.firstIndex(of: 503) == DueWrites.countMax)
     }
 
-    @Test func `a permanent registration does not overtake a kept deregistration`() {
+    @Test func `a permanent registration replaces a kept deregistration`() {
         world.registry = { .native($0.route == .cancel ? -500 : 0) }
         #expect(world.native(.cancel, "h").response?.code == 0)
         let permanent = world.native(.register, "h", #"&metadata={"discovery.lease":"permanent"}"#)
-        #expect(permanent.response?.code == -503)
+        #expect(permanent.response?.code == 0 && world.disk.isEmpty)
     }
 
     @Test func `nodes that take four seconds still get every write`() {

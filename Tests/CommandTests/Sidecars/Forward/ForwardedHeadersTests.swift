@@ -1,3 +1,4 @@
+import DiscoveryHTTP
 import Testing
 
 @testable import DiscoveryCommands
@@ -7,10 +8,11 @@ struct ForwardedHeadersTests {
     func `a client cannot pose as a peer or as another address`(hasToken: Bool) {
         let names = [
             "Host", "discovery-node", "Discovery-Cluster", "X-FORWARDED-FOR", "Keep-Alive", "X-Hop",
-            "Transfer-Encoding", "User-Agent", "X-New", "X-Consul-Token",
+            "Transfer-Encoding", "User-Agent", "X-New", "X-Consul-Token", "Discovery-Age",
         ]
-        let headers = names.map { (name: $0, value: "1") } + [("Connection", "close, x-hop")]
-        let passed = ForwardedHeaders.ofRequest(headers, hasToken: hasToken).map(\.name)
+        var headers = Headers(names.map { ($0, "1") } + [("Connection", "close, x-hop")])
+        headers.removeForNextHop(ForwardedHeaders.ofRequest(hasToken: hasToken))
+        let passed = headers.fields.map(\.name)
         #expect(passed == ["User-Agent", "X-New"] + (hasToken ? [] : ["X-Consul-Token"]))
     }
 }

@@ -21,7 +21,7 @@ extension SideBySideTests {
             #expect(try node.hostnames() == ["h1", "h2"])
         }
 
-        @Test func `a large list travels compressed, and arrives plain`() throws {
+        @Test func `a packed list passes packed, and is unpacked for other clients`() throws {
             let node = try NodeProcess()
             for index in 0..<100 { #expect(try node.register("h\(index)").code == 0) }
             let target = NodeProcess.fetch("demo.app")
@@ -31,14 +31,21 @@ extension SideBySideTests {
             let forwarder = try ForwarderProcess(to: ["127.0.0.1:\(node.port)"])
             let reply = try HTTPClient(port: forwarder.port).exchange(HTTPRequest.get(target))
             #expect(try reply.body == node.get(target).body)
+            let request = HTTPRequest.get(target, ["Accept-Encoding: gzip"])
+            let packed = try HTTPClient(port: forwarder.port).exchange(request)
+            #expect(
+                packed.header("Content-Encoding") == "gzip" && packed.body.count < reply.body.count)
+            #expect(packed.header("Discovery-Statement") == nil)
         }
 
         @Test func `a response that only claims to be gzip is a failure`() throws {
             let node = try BilibiliPeer(headers: ["Content-Encoding: gzip"])
             let forwarder = try ForwarderProcess(to: [node.address])
             let client = try HTTPClient(port: forwarder.port)
-            #expect(try client.exchange(HTTPRequest.get("/discovery/status")).code == -503)
-            #expect(node.requests.first?.head.contains("Accept-Encoding: gzip") == true)
+            #expect(try client.exchange(HTTPRequest.get("/discovery/status")).status == 503)
+            #expect(
+                node.requests.last { $0.route == "status" }?.head.contains("Accept-Encoding: gzip")
+                    == true)
         }
 
         /// -504 and -509 are a bilibili node's time-out and rate limit.
@@ -83,7 +90,8 @@ extension SideBySideTests {
                     .status
             }
             #expect(statuses == [200, 405, 200])
-            #expect(node.requests.map(\.method) == ["PUT", "DELETE"])
+            #expect(
+                node.requests.filter { $0.route == "nodes" }.map(\.method) == ["PUT", "DELETE"])
         }
 
         /// Defect: Go clients with a token in the address of their node took one without it.

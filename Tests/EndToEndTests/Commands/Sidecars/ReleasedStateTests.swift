@@ -67,9 +67,13 @@ extension SideBySideTests {
                 NodeProcess.foreignProtocols,
                 flags: ["--store", store.path, "--listen", nodePort.address])
             // The two registrations with a lease wait for their heartbeats.
+            let renewal = "env=dev&zone=sh001&appid=stock&hostname=b"
+            let heartbeat = HTTPRequest.head("PUT", "/eureka/apps/ORDERS/up", ["Content-Length: 0"])
             let isDelivered = try eventually(within: 20) {
-                try FileManager.default.contentsOfDirectory(atPath: state.path)
-                    .count { $0.hasPrefix("write-") } == 2
+                try exchange(HTTPRequest.post("/discovery/renew", renewal)).code == 0
+                    && exchange(heartbeat + "\r\n").status == 200
+                    && !FileManager.default.contentsOfDirectory(atPath: state.path)
+                        .contains { $0.hasPrefix("write-") }
             }
             #expect(isDelivered && !forwarder.child.errors.text.contains("is dropped"))
             let (stock, web) = (try node.hostnames("stock"), try node.hostnames("web"))
@@ -77,11 +81,7 @@ extension SideBySideTests {
             #expect(!web.contains("plain@127.0.0.1") && web.contains("late@127.0.0.1"))
             #expect(try node.get("/v1/health/checks/web").text.contains("late-ttl"))
             #expect(try Set(node.hostnames("orders")) == ["up", "overridden"])
-
-            let renewal = "env=dev&zone=sh001&appid=stock&hostname=b"
-            #expect(try exchange(HTTPRequest.post("/discovery/renew", renewal)).code == -404)
-            let heartbeat = HTTPRequest.head("PUT", "/eureka/apps/ORDERS/up", ["Content-Length: 0"])
-            #expect(try exchange(heartbeat + "\r\n").status == 404)
+            #expect(try node.get(NodeProcess.fetch("stock")).text.contains("127.0.1.2:9100"))
             withExtendedLifetime(store) {}
         }
     }

@@ -39,8 +39,11 @@ struct ForwardCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Folder in which the last lists and the undelivered writes survive a restart.",
-            valueName: "folder"))
+            """
+            Folder in which the last lists and the undelivered writes survive a restart, or none. \
+            Default: a folder named by --listen, under $STATE_DIRECTORY, $XDG_STATE_HOME/discovery \
+            or ~/.local/state/discovery.
+            """, valueName: "folder"))
     var state: String?
 
     func carryOut() throws(CommandFailure) {
@@ -48,28 +51,30 @@ struct ForwardCommand: ClientCommand {
             throw .broken("--listen is \"\(listen)\"; it must be an address like 127.0.0.1:7171")
         }
         let addresses = try nodes.addresses
-        let upstream = Upstream(
-            nodes: addresses, credentials: try CommandCredentials(for: addresses))
-        if upstream.nodes.contains(place) {
+        let credentials = try CommandCredentials(for: addresses)
+        if addresses.contains(place) {
             throw .broken("--listen and --server have the same address; name a node in --server")
         }
         // Each request that is held takes two files: one to the client, one to the node.
-        var limits = HTTPLimits()
-        limits.connectionsMax = max(16, (Machine.raiseOpenFilesLimit() - 64) / 2)
+        var configuration = LoopConfiguration(
+            listeners: [ListenerConfiguration(host: place.host, port: place.port)])
+        configuration.limits.connectionsMax = max(16, (Machine.raiseOpenFilesLimit() - 64) / 2)
+        // As at a node, but beside the remembered lists.
+        configuration.memory = MemoryBudget(
+            bytesMax: max(Machine.current().memoryMegabytes << 19, 2 * RememberedLists.bytesMax))
         let handles = LoopGroup.makeHandles(count: 1)
-        let folder = state.flatMap { Self.folder(at: $0, for: addresses) }
+        let folder = folder(for: place, addresses)
         Termination.begin(
             onHangUp: CommandCredentials.takeHangUp, beforeEnd: { Self.halt(handles[0], folder) })
         do throws(LoopError) {
-            let group = try LoopGroup.start(
-                handles,
-                LoopConfiguration(
-                    listeners: [ListenerConfiguration(host: place.host, port: place.port)],
-                    limits: limits)
-            ) { Forwarder($0, to: upstream, isOnLoopback: place.isLoopback, folder: folder) }
+            let group = try LoopGroup.start(handles, configuration) {
+                [memory = configuration.memory] in
+                Forwarder($0, at: place, to: addresses, credentials, folder: folder, memory: memory)
+            }
             handles[0].perform(with: Forwarder.self) { $0.tick() }
             let own = ServerAddress(host: place.host, port: group.ports[0])
             StandardStream.error.write(line: "forwarding \(own); Ctrl-C ends it")
+            ServiceManager().tellReady()
             // The signal ends the process.
             group.join()
         } catch {
@@ -78,12 +83,20 @@ struct ForwardCommand: ClientCommand {
     }
 
     /// Without `forward`, no program of the machine reaches the registry. So it starts anyway.
-    private static func folder(at path: String, for nodes: [ServerAddress]) -> StateFolder? {
-        do {
+    private func folder(for place: ServerAddress, _ nodes: [ServerAddress]) -> StateFolder? {
+        let given = state == "" ? nil : state
+        // Port 0 would give all such processes one folder.
+        if given == "none" || given == nil && place.port == 0 { return nil }
+        let home = StateHome.path { Environment[$0] }
+        let path = given ?? home.map { "\($0)/forward-\(place.host)_\(place.port)" }
+        do throws(TextFileError) {
+            guard let path else { throw .system("HOME is not set") }
+            if given == nil { try StateHome.make(path) }
             return try StateFolder(path, servers: nodes.map { "\($0)" })
         } catch {
             CommandOutput.note(
-                "warning: --state \(path): \(error); lists and writes are kept only in memory")
+                "warning: the state folder\(path.map { " \($0)" } ?? "") cannot be used: \(error); "
+                    + "in an outage, writes without a lease fail, so give a folder with --state")
             return nil
         }
     }

@@ -3,39 +3,53 @@ internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
 
-/// The nodes that a command calls, and how.
-struct Upstream: Sendable {
-    let nodes: [ServerAddress]
-    let credentials: CommandCredentials
-}
-
 /// Connects the `Agent` to the clients, the nodes, the clock and the state folder.
 final class Forwarder: LoopDelegate {
+    private struct Client {
+        let ticket: Ticket
+        let acceptsGzip: Bool
+    }
+
     private unowned let loop: EventLoop
-    private let upstream: Upstream
+    private let credentials: CommandCredentials
     /// Whether only this machine reaches the listener. Then no client needs a name for it.
     private let isOnLoopback: Bool
+    /// The names by which the user knows the cluster. Any node may show a certificate for them.
+    private let names: [String]
     private let folder: StateFolder?
+    private let memory: MemoryBudget
     private var agent: Agent
-    private var tickets: [Int: Ticket] = [:]
+    private var bodies: SentBodies
+    /// As of the last tick.
+    private var present: CommandCredentials.Present
+    private var clients: [Int: Client] = [:]
     private var ids: [Ticket: Int] = [:]
     private var calls: [Int: PendingCall] = [:]
     private var nextSave = Instant.longAgo
 
     private static let tickNanoseconds: UInt64 = 100_000_000
-    private static let saveInterval = 5 * TimeSpan.second
-    private static let replyBytesMax = 1 << 28
+    /// Changed lists are saved each second, but large ones that keep changing spare the disk.
+    private static let (savedBytesPerSecond, savePauseSecondsMax) = (256 << 10, 5)
 
     private static let wrongMethod = ReplyHead(
         status: 405, reason: "Method Not Allowed", contentType: "text/plain",
         headers: [(name: "Allow", value: "GET, HEAD, POST, PUT, DELETE")])
+    private static let unavailable = ReplyHead(status: 503, reason: "", contentType: "text/plain")
 
-    init(_ loop: EventLoop, to upstream: Upstream, isOnLoopback: Bool, folder: StateFolder?) {
-        (self.loop, self.upstream) = (loop, upstream)
-        (self.isOnLoopback, self.folder) = (isOnLoopback, folder)
-        agent = Agent(nodes: upstream.nodes.map { "\($0)" })
-        folder?.load(into: &agent, at: Clocks.now)
+    init(
+        _ loop: EventLoop, at place: ServerAddress, to nodes: [ServerAddress],
+        _ credentials: CommandCredentials, folder: StateFolder?, memory: MemoryBudget
+    ) {
+        (self.loop, self.credentials, present) = (loop, credentials, credentials.present)
+        (isOnLoopback, self.folder, self.memory) = (place.isLoopback, folder, memory)
+        names = nodes.filter { $0.isSecure && $0.isName }.map(\.host)
+        var learnt = LearntNodes(given: nodes, zone: Environment["ZONE"])
+        learnt.own = place
+        (agent, bodies) = (Agent(nodes: learnt), SentBodies(memory: memory))
+        folder?.load(into: &agent, token: StateFile.mark(of: present.token), at: Clocks.now)
     }
+
+    private var now: Instant { Instant(Int64(clamping: loop.monotonicNanoseconds)) }
 
     // MARK: Inputs
 
@@ -44,137 +58,121 @@ final class Forwarder: LoopDelegate {
             return WebPages.refuseHost(of: request, on: loop)
         }
         if request.method == .other {
-            let body = SharedBody(Array("Method Not Allowed".utf8))
-            return loop.reply(request.ticket, Self.wrongMethod, body)
+            return loop.reply(request.ticket, Self.wrongMethod, SharedBody("Method Not Allowed"))
         }
-        let (forwarded, ticket) = (forwarded(request), request.ticket)
+        let forwarded = AgentRequest(
+            request, hasToken: !present.token.isEmpty, namesClient: !isOnLoopback)
         if forwarded.isWrite { request.markAsWrite() }
-        var step = newStep()
-        let id = agent.receive(forwarded, in: &step)
-        (tickets[id], ids[ticket]) = (ticket, id)
-        carryOut(step)
-    }
-
-    private func forwarded(_ request: borrowing Request) -> AgentRequest {
-        var (target, query) = request.withTarget { path, query in
-            (Self.text(path), Self.text(query).split(separator: "&"))
+        let client = Client(ticket: request.ticket, acceptsGzip: request.acceptsGzip)
+        run { step in
+            let id = agent.receive(forwarded, in: &step)
+            (clients[id], ids[client.ticket]) = (client, id)
         }
-        let hasToken = !upstream.credentials.present.token.isEmpty
-        // In Consul's API a token in the query would win over this program's.
-        if hasToken,
-            request.withTarget({ path, _ in PathText.cleaned(path) }).starts(with: "/v1/".utf8)
-        {
-            query.removeAll { $0.hasPrefix("token=") }
-        }
-        if !query.isEmpty { target += "?" + query.joined(separator: "&") }
-        var forwarded = AgentRequest(
-            // The loop leaves out the body of a response to HEAD.
-            request.method == .head ? .get : request.method, target,
-            headers: ForwardedHeaders.ofRequest(request.allHeaders, hasToken: hasToken),
-            body: request.withBody { $0.copied })
-        forwarded.host = request.withHeader("Host") { Self.text($0) }
-        // A client on loopback is this machine, whose address the node sees anyway.
-        if !isOnLoopback, IPAddress(request.remoteAddress)?.isLoopback == false {
-            forwarded.headers.append((name: "X-Forwarded-For", value: request.remoteAddress))
-        }
-        // Lists travel compressed, and the client gets them plain. But the node tells Eureka's
-        // clients apart by this header, and gives them different deltas.
-        if request.acceptsGzip || forwarded.eurekaPath != ["apps", "delta"] {
-            forwarded.headers.append((name: "Accept-Encoding", value: "gzip"))
-        }
-        return forwarded
     }
 
     func clientLeft(_ ticket: Ticket) {
         guard let id = ids.removeValue(forKey: ticket) else { return }
-        tickets[id] = nil
-        var step = newStep()
-        agent.noteClientLeft(id, in: &step)
-        carryOut(step)
+        clients[id] = nil
+        run { agent.noteClientLeft(id, in: &$0) }
     }
 
-    private func take(_ outcome: CallOutcome, of id: Int) {
+    private func take(_ outcome: CallOutcome, of id: Int, at node: ServerAddress) {
         calls[id] = nil
-        var step = newStep()
         switch outcome {
-        case .failure(let failure): agent.noteFailure(failure.description, of: id, in: &step)
+        case .failure(let failure):
+            run { agent.noteFailure(failure.explanation(at: node), of: id, in: &$0) }
         case .success(let reply):
-            guard let body = reply.decodedBody(bytesMax: Self.replyBytesMax) else {
-                return take(.failure(.malformed(reason: "its gzip is broken or too large")), of: id)
-            }
-            let response = AgentResponse(
-                status: reply.status > 599 ? 502 : reply.status,
-                contentType: reply.header("Content-Type").map { Self.text($0.utf8.span) } ?? "",
-                headers: ForwardedHeaders.ofReply(reply.allHeaders), body: body)
-            agent.receive(response, to: id, in: &step)
+            run { agent.receive(AgentResponse(reply, in: memory), to: id, in: &$0) }
         }
-        carryOut(step)
     }
 
     /// Goes on by itself after the first call.
     func tick() {
-        var step = newStep()
-        agent.tick(in: &step)
-        carryOut(step)
-        if step.now >= nextSave, folder?.isSaving != true {
-            nextSave = step.now + Self.saveInterval
-            saveLists()
-        }
+        let old = exchange(&present, with: credentials.present)
+        if old.token != present.token { agent.lists.noteNewToken(at: now) }
+        run { agent.tick(in: &$0) }
+        bodies.sweep()
+        if now >= nextSave, folder?.isSaving != true { saveLists() }
         loop.at(Clocks.monotonic + Self.tickNanoseconds) { [weak self] in self?.tick() }
     }
 
     func prepareToEnd() {
-        for due in agent.writes.all where folder == nil || !due.isKept {
-            CommandOutput.note("\(due.title) is dropped, because this program stops")
+        for due in agent.writes.all where due.duty == .kept {
+            let fate = due.isSaved ? "waits for the next start" : "is dropped"
+            CommandOutput.note("\(due.write.title) \(fate), because this program stops")
         }
         saveLists()
     }
 
     // MARK: Actions
 
-    private func newStep() -> AgentStep {
-        let now = Instant(Int64(clamping: loop.monotonicNanoseconds))
-        return AgentStep(now: now) { [folder] in folder?.save($0) }
-    }
-
     private func saveLists() {
-        let changes = exchange(&agent.lists.changes, with: [:])
-        folder?.save(changes.map { ($0, agent.lists[$0], $1) }, at: Clocks.now)
+        let changes = agent.lists.takeChanges()
+        let sizes = changes.map { $0.change == .content ? $0.list?.response.body.count ?? 0 : 0 }
+        let seconds = min(
+            1 + sizes.reduce(0, +) / Self.savedBytesPerSecond, Self.savePauseSecondsMax)
+        nextSave = now + Int64(seconds) * TimeSpan.second
+        folder?.save(changes, token: StateFile.mark(of: present.token), at: Clocks.now)
     }
 
-    private func carryOut(_ step: AgentStep) {
+    private func run(_ input: (inout AgentStep) -> Void) {
+        var step = AgentStep(now: now) { [folder] due in
+            guard let folder else { return "there is no state folder" }
+            return folder.save(due)
+        }
+        input(&step)
+        lazy var ownAddresses = Machine.current().addresses
         for action in step.actions {
             switch action {
-            case .call(let id, let request, let node): call(id, request, at: upstream.nodes[node])
+            case .call(let id, let request, let node, let timeout, let sendsToken):
+                call(id, request, at: node, timeout: timeout, sendsToken: sendsToken)
             case .cancel(let id): calls.removeValue(forKey: id)?.cancel()
-            case .respond(let id, let response):
-                guard let ticket = tickets.removeValue(forKey: id) else { continue }
-                ids[ticket] = nil
-                let head = ReplyHead(
-                    status: response.status, reason: response.status == 200 ? "OK" : "",
-                    contentType: response.contentType, headers: response.headers)
-                loop.reply(ticket, head, SharedBody(response.body))
+            case .respond(let id, let response): respond(id, response)
+            case .probePort(let due):
+                guard let place = due.write.port(of: due.request.client, own: ownAddresses) else {
+                    continue
+                }
+                loop.probe(place.host, port: place.port, timeoutMilliseconds: 500) { [self] in
+                    if $0 == .open { run { agent.noteLife(of: due.id, in: &$0) } }
+                }
+            case .touch(let id): folder?.touch(write: id)
             case .erase(let id): folder?.erase(write: id)
             case .log(let line): CommandOutput.note(line)
             }
         }
     }
 
-    private func call(_ id: Int, _ request: AgentRequest, at node: ServerAddress) {
-        let present = upstream.credentials.present
-        var call = OutgoingCall(
-            request.method, node.path + request.target, at: CallAddress(node, present.authorities),
-            timeoutMilliseconds: Int(request.timeout / TimeSpan.millisecond),
-            replyBytesMax: Self.replyBytesMax)
-        (call.headers, call.body) = (request.headers, request.body)
-        if !present.token.isEmpty { call.headers.append(("Discovery-Token", present.token)) }
-        calls[id] = loop.call(call) { [self] in take($0, of: id) }
+    private func respond(_ id: Int, _ response: AgentResponse) {
+        guard let client = clients.removeValue(forKey: id) else { return }
+        ids[client.ticket] = nil
+        let unpacks = response.isPacked && !client.acceptsGzip
+        guard let body = bodies.shared(response.body, unpacks: unpacks) else {
+            let cause = "the node's gzip is broken, or too large for the memory that is left"
+            return loop.reply(client.ticket, Self.unavailable, SharedBody(cause))
+        }
+        let head = ReplyHead(
+            status: response.status, reason: response.status == 200 ? "OK" : "", contentType: "",
+            headers: response.headers.fields)
+        loop.reply(
+            client.ticket, response.isPacked && !unpacks ? ReplyHead(gzipped: head) : head, body)
     }
 
-    /// Without the control bytes that a header of a call must not have.
-    private static func text(_ bytes: Span<UInt8>?) -> String {
-        guard let bytes else { return "" }
-        return String(decoding: bytes.copied.filter { $0 >= 0x20 && $0 != 0x7F }, as: UTF8.self)
+    private func call(
+        _ id: Int, _ request: AgentRequest, at node: ServerAddress, timeout: TimeSpan,
+        sendsToken: Bool
+    ) {
+        let isGiven = agent.nodes.learnt.given.contains(node)
+        var call = OutgoingCall(
+            request.method, node.path + request.target,
+            at: CallAddress(node, present.authorities, aliases: isGiven ? [] : names),
+            timeoutMilliseconds: Int(timeout / TimeSpan.millisecond),
+            replyBytesMax: AgentResponse.bytesMax)
+        call.headers = request.headers.fields + [(NodeStatement.header.description, "1")]
+        if sendsToken, !present.token.isEmpty {
+            call.headers.append(("Discovery-Token", present.token))
+        }
+        call.body = request.body
+        calls[id] = loop.call(call) { [self] in take($0, of: id, at: node) }
     }
 
     func hostHungUp(_ address: CallAddress) {}

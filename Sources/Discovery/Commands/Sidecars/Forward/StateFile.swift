@@ -1,17 +1,18 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// One file of `forward --state`: a line with a checksum, a line of JSON, and a body.
 struct StateFile {
-    private static let format: Int64 = 1
+    /// The second format has a body in gzip, which release 1.6 must not take for a plain one.
+    private static let (plainFormat, packedFormat): (Int64, Int64) = (1, 2)
 
     let fields: JSONTree
     let body: [UInt8]
 
     var bytes: [UInt8] {
-        let content =
-            Array(fields.adding(["format": .integer(Self.format)]).json.utf8) + [0x0A] + body
+        let content = Array(fields.json.utf8) + [0x0A] + body
         return Array(Self.digest(of: content[...]).utf8) + [0x0A] + content
     }
 
@@ -22,7 +23,7 @@ struct StateFile {
             parts[0].elementsEqual(Self.digest(of: bytes[parts[1].startIndex...]).utf8)
         else { return nil }
         (fields, body) = (JSONOutline(Array(parts[1]), depth: 0).tree, Array(parts[2]))
-        if fields["format"].integer != Self.format { return nil }
+        if ![Self.plainFormat, Self.packedFormat].contains(fields["format"].integer) { return nil }
     }
 
     /// FNV-1a, because files outlive a release and the hashes of Core may change.
@@ -31,53 +32,84 @@ struct StateFile {
         return String(hash as UInt64, radix: 16)
     }
 
+    var servers: [String] { fields["servers"].items.map(\.text) }
+
     // MARK: A write
 
-    init(_ request: AgentRequest) {
-        body = request.body
+    init(_ due: DueWrite) {
+        body = due.request.body
         fields = .record([
-            "method": .text(request.method.rawValue), "target": .text(request.target),
-            "headers": Self.tree(request.headers),
+            "format": .integer(Self.plainFormat), "method": .text(due.request.method.rawValue),
+            "target": .text(due.request.target), "headers": Self.tree(due.request.headers),
+            "servers": .texts(due.home.servers),
+            "cluster": due.home.cluster.map { .text($0.value) } ?? .null,
         ])
     }
 
     var request: AgentRequest? {
         Method(rawValue: fields["method"].text).map {
-            AgentRequest($0, fields["target"].text, headers: pairs("headers"), body: body)
+            AgentRequest($0, fields["target"].text, headers: headers("headers"), body: body)
         }
+    }
+
+    /// Release 1.6 saved none.
+    var home: ClusterHome? {
+        let cluster = fields["cluster"].textIfAny.map(ClusterIdentity.init(value:))
+        return servers.isEmpty ? nil : ClusterHome(cluster: cluster, servers: servers)
     }
 
     // MARK: A list
 
-    init(_ key: ListKey, _ list: RememberedList, servers: [String]) {
-        body = list.response.body
+    /// `token`: the `mark` of the token of `forward`.
+    init(_ key: ListKey, _ list: RememberedList, servers: [String], token: String) {
+        let response = list.response
+        var headers = response.headers
+        headers["Content-Type"] = nil
+        body = response.body.bytes
         fields = .record([
-            "servers": .texts(servers), "target": .text(key.target),
-            "headers": Self.tree(key.headers.map { ($0, $1) }), "version": .integer(list.version),
-            "status": .count(list.response.status), "type": .text(list.response.contentType),
-            "response_headers": Self.tree(list.response.headers),
+            "format": .integer(response.isPacked ? Self.packedFormat : Self.plainFormat),
+            "servers": .texts(servers), "token": .text(token), "target": .text(key.target),
+            "headers": Self.tree(key.request.headers), "version": .integer(list.version),
+            "for_everybody": .count(key.audience == .everybody ? 1 : 0),
+            "status": .count(response.status), "response_headers": Self.tree(headers),
+            "type": .text(response.headers["Content-Type"] ?? ""),
         ])
     }
 
-    var servers: [String] { fields["servers"].items.map(\.text) }
-
-    var key: ListKey {
-        ListKey(target: fields["target"].text, headers: Dictionary(pairs("headers")) { $1 })
+    /// Tells tokens apart, and is too short to show one.
+    static func mark(of token: String) -> String {
+        String(digest(of: ArraySlice(token.utf8)).suffix(8))
     }
 
-    func list(confirmed: Instant) -> RememberedList {
-        let response = AgentResponse(
-            status: Int(fields["status"].integer), contentType: fields["type"].text,
-            headers: pairs("response_headers"), body: body)
-        return RememberedList(
+    /// Nil in a file of release 1.6.
+    var token: String? { fields["token"].textIfAny }
+
+    /// The key is made anew from its request, because a release may spell it differently.
+    func list(confirmed: Instant) -> (key: ListKey, list: RememberedList)? {
+        let saved = AgentRequest(.get, fields["target"].text, headers: headers("headers"))
+        let isPolled = saved.route == .polls
+        let request = isPolled ? saved.setting("latest_timestamp", to: "0") : saved
+        guard let key = request.kind.keys.first else { return nil }
+        var response = AgentResponse(
+            status: Int(fields["status"].integer), headers: headers("response_headers"),
+            body: SharedBody(body), isPacked: fields["format"].integer == Self.packedFormat)
+        response.headers["Content-Type"] = fields["type"].text
+        if request.route != nil, !isPolled { response.code = response.nativeCode }
+        var list = RememberedList(
             response: response, version: fields["version"].integer, confirmed: confirmed)
+        if isPolled {
+            let zones = JSONOutline(body, depth: 2)["instances"]?.members
+            list.content =
+                zones.map { $0.allSatisfy { $0.bytes.count <= 2 } ? .empty : .filled } ?? .missing
+        }
+        return (fields["for_everybody"].integer == 1 ? key.forEverybody : key, list)
     }
 
-    private static func tree(_ pairs: AgentRequest.Pairs) -> JSONTree {
-        .list(pairs.map { .texts([$0.name, $0.value]) })
+    private static func tree(_ headers: Headers) -> JSONTree {
+        .list(headers.fields.map { .texts([$0.name, $0.value]) })
     }
 
-    private func pairs(_ name: String) -> AgentRequest.Pairs {
-        fields[name].items.map { ($0.items.first?.text ?? "", $0.items.last?.text ?? "") }
+    private func headers(_ name: String) -> Headers {
+        Headers(fields[name].items.map { ($0.items.first?.text ?? "", $0.items.last?.text ?? "") })
     }
 }

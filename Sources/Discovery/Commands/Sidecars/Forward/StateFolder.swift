@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
@@ -7,9 +8,9 @@ internal import Synchronization
 
 /// The folder of `forward --state`, with one file for each list and each kept write. So damage
 /// costs one of them, and a full disk can still forget. A file's time of modification is that of
-/// the write's arrival, or of the list's last confirmation.
+/// the write's last sign of life, or of the list's last confirmation.
 final class StateFolder: Sendable {
-    typealias ListChange = (key: ListKey, list: RememberedList?, change: RememberedLists.Change)
+    typealias ListChange = RememberedLists.ListChange
 
     private let path: String
     /// Holds the lock.
@@ -41,14 +42,15 @@ final class StateFolder: Sendable {
 
     // MARK: Loading
 
-    func load(into agent: inout Agent, at now: Moment) {
+    /// `token`: the mark of the token of `forward`.
+    func load(into agent: inout Agent, token: String, at now: Moment) {
         let names = names.filter { $0.hasPrefix(Self.listPrefix) || $0.hasPrefix(Self.writePrefix) }
         for name in names.sorted(by: { ($0.count, $0) < ($1.count, $1) }) {
             if name.hasSuffix(Self.asideSuffix) {
                 unsafe unlinkat(descriptor, name, 0)
                 continue
             }
-            if !load(name, into: &agent, at: now) {
+            if !load(name, into: &agent, token: token, at: now) {
                 let content = name.hasPrefix(Self.listPrefix) ? "a list" : "an acknowledged write"
                 CommandOutput.note("warning: \(path)/\(name) is unreadable, so \(content) is lost")
                 unsafe renameat(descriptor, name, descriptor, "damaged-" + name)
@@ -56,21 +58,36 @@ final class StateFolder: Sendable {
         }
     }
 
-    private func load(_ name: String, into agent: inout Agent, at now: Moment) -> Bool {
+    private func load(_ name: String, into agent: inout Agent, token: String, at now: Moment)
+        -> Bool
+    {
         guard let (bytes, modified) = read(name), let file = StateFile(bytes) else { return false }
         let time = now.monotonic - max(.zero, now.wall - modified)
         if name.hasPrefix(Self.writePrefix) {
             guard let id = Int(name.dropFirst(Self.writePrefix.count)), let request = file.request
             else { return false }
-            return agent.restore(request, id: id, arrived: time, at: now.monotonic)
+            return agent.restore(request, id: id, home: file.home, lastSign: time)
         }
-        // Without a node in common, the list is from another cluster.
-        if file.servers.contains(where: servers.contains) {
-            agent.lists.restore(file.list(confirmed: time), for: file.key, at: now.monotonic)
-        } else {
+        guard let (key, list) = file.list(confirmed: time) else { return false }
+        let own = Self.name(of: key)
+        // Without a node in common, the list is from another cluster. Two files of an earlier
+        // release may now have one key.
+        if file.servers.contains(where: servers.contains), file.token ?? token == token,
+            agent.lists[key]?.confirmed ?? .min <= time
+        {
+            agent.lists.restore(list, for: key, at: now.monotonic)
+            if file.token == nil { agent.lists.changes[key] = .content }
+            unsafe renameat(descriptor, name, descriptor, own)
+        } else if name != own || agent.lists[key] == nil {
             unsafe unlinkat(descriptor, name, 0)
         }
         return true
+    }
+
+    private static func name(of key: ListKey) -> String {
+        let headers = key.request.headers.fields.map { "\($0): \($1)" }
+        let parts = [key.target] + headers + (key.audience == .everybody ? ["*"] : [])
+        return listPrefix + StateFile.digest(of: ArraySlice(parts.joined(separator: "\n").utf8))
     }
 
     private var names: [String] {
@@ -93,8 +110,8 @@ final class StateFolder: Sendable {
         }
         var bytes = [UInt8](repeating: 0, count: facts.st_size)
         guard unsafe Glibc.read(file, &bytes, facts.st_size) == facts.st_size else { return nil }
-        let seconds = min(max(0, facts.st_mtim.tv_sec), Int(Int64.max / 1_000_000_000))
-        return (bytes, WallTime(Int64(seconds) * 1_000_000_000))
+        let seconds = min(max(0, facts.st_mtim.tv_sec), Int(Int64.max / 1_000_000_000) - 1)
+        return (bytes, WallTime(Int64(seconds * 1_000_000_000 + facts.st_mtim.tv_nsec)))
     }
 
     // MARK: Saving
@@ -102,11 +119,13 @@ final class StateFolder: Sendable {
     /// Returns the problem if the write is not on the disk.
     func save(_ due: DueWrite) -> String? {
         let name = Self.writePrefix + "\(due.id)"
-        if replace(name, by: StateFile(due.request)), fsync(descriptor) == 0 { return nil }
+        if replace(name, by: StateFile(due)), fsync(descriptor) == 0 { return nil }
         let problem = "\(path): \(TextFileError.lastOfSystem)"
         unsafe unlinkat(descriptor, name, 0)
         return problem
     }
+
+    func touch(write id: Int) { unsafe utimensat(descriptor, Self.writePrefix + "\(id)", nil, 0) }
 
     func erase(write id: Int) {
         let name = Self.writePrefix + "\(id)"
@@ -117,25 +136,24 @@ final class StateFolder: Sendable {
                 + "\(TextFileError.lastOfSystem)")
     }
 
-    func save(_ changes: [ListChange], at now: Moment) {
+    func save(_ changes: [ListChange], token: String, at now: Moment) {
         batchCount.add(1, ordering: .relaxed)
         queue.async { [self] in
-            for change in changes { save(change, at: now) }
+            for change in changes { save(change, token: token, at: now) }
             batchCount.subtract(1, ordering: .relaxed)
         }
     }
 
-    private func save(_ change: ListChange, at now: Moment) {
-        let parts = [change.key.target] + change.key.headers.map { "\($0): \($1)" }.sorted()
-        let name =
-            Self.listPrefix + StateFile.digest(of: ArraySlice(parts.joined(separator: "\n").utf8))
+    private func save(_ change: ListChange, token: String, at now: Moment) {
+        let name = Self.name(of: change.key)
         if let list = change.list {
             let confirmed = now.wall - (now.monotonic - list.confirmed)
             let time = timespec(tv_sec: Int(confirmed.milliseconds / 1_000), tv_nsec: 0)
             if change.change == .age, unsafe utimensat(descriptor, name, [time, time], 0) == 0 {
                 return
             }
-            if replace(name, by: StateFile(change.key, list, servers: servers), modified: time) {
+            let file = StateFile(change.key, list, servers: servers, token: token)
+            if replace(name, by: file, modified: time) {
                 return hasWarned.store(false, ordering: .relaxed)
             }
             let problem = TextFileError.lastOfSystem

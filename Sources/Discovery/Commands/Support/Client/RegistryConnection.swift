@@ -1,6 +1,8 @@
+internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryWire
+internal import Dispatch
 internal import Synchronization
 
 typealias NameValuePairs = [(String, String)]
@@ -14,6 +16,7 @@ final class RegistryConnection: Sendable {
     private let isSidecar: Bool
     private let failover: Mutex<Failover<ServerAddress>>
     private let avoided = Mutex<[ServerAddress]>([])
+    private let learnt: Mutex<LearntNodes>
     /// Enough for a response about some three million instances.
     private static let replyBytesMax = 1 << 30
     /// Beyond `Route.seconds`, so that `forward` can ask a second node.
@@ -22,7 +25,8 @@ final class RegistryConnection: Sendable {
     private static let tooLarge = [413, 414, 431]
 
     /// `isSidecar`: the command acts for a program, as `run` and `watch` do. Nodes then count its
-    /// polls as a consumer's, and `forward` stands in for the nodes in an outage.
+    /// polls as a consumer's, `forward` stands in for the nodes in an outage, and the command
+    /// learns further nodes.
     init(
         _ nodes: [ServerAddress], until deadline: Deadline = .none, isSidecar: Bool = false,
         over client: BlockingHTTPClient? = nil
@@ -30,6 +34,8 @@ final class RegistryConnection: Sendable {
         (self.nodes, self.deadline, self.isSidecar) = (nodes, deadline, isSidecar)
         self.client = if let client { client } else { try BlockingHTTPClient(for: nodes) }
         failover = Mutex(Failover(nodes))
+        learnt = Mutex(LearntNodes(given: nodes, zone: Environment["ZONE"]))
+        if isSidecar { followNodes(after: 0) }
     }
 
     /// One node without failover, which costs no further event loop.
@@ -37,9 +43,11 @@ final class RegistryConnection: Sendable {
         try RegistryConnection([node], until: deadline, over: client)
     }
 
-    /// Asks this one of `nodes` first from now on.
+    /// Asks this node first from now on.
     func prefer(_ node: ServerAddress) {
-        failover.withLock { $0.order = [node] + $0.order.filter { $0 != node } }
+        failover.withLock {
+            $0.order = [node] + $0.order.filter { $0 != node && nodes.contains($0) }
+        }
     }
 
     /// An avoided node is asked only if all nodes are avoided.
@@ -72,14 +80,22 @@ final class RegistryConnection: Sendable {
     {
         var (failures, refusedByHTTP) = ([String](), [CommandFailure]())
         var refusal: NodeResponse?
-        let (asked, seconds) = (candidates, seconds ?? route.seconds + Self.graceSeconds)
+        let (first, seconds) = (candidates, seconds ?? route.seconds + Self.graceSeconds)
+        let asked = first + learnt.withLock(\.addresses).filter { !first.contains($0) }
         for (index, node) in asked.enumerated() {
+            guard nodes.contains(node) || refusal == nil && isOfCluster(node) else {
+                failover.withLock { $0.order.removeAll { $0 == node } }
+                continue
+            }
             do throws(CommandFailure) {
                 let time = try deadline.share(
                     of: seconds, among: asked.count - index, hold: hold ?? 0)
                 let outcome = call(route, fields(node), at: node, milliseconds: time, hold: hold)
                 let response = try NodeResponse(outcome, to: route, of: node)
-                if Failover<ServerAddress>.isFinal(code: response.code) { return response }
+                if Failover<ServerAddress>.isFinal(code: response.code) {
+                    if !nodes.contains(node) { prefer(node) }
+                    return response
+                }
                 refusal = response
             } catch {
                 if case .refused(let status, _) = error {
@@ -94,7 +110,7 @@ final class RegistryConnection: Sendable {
             failover.withLock { $0.moveOn(from: node) }
         }
         if let refusal { return refusal }
-        if let first = refusedByHTTP.first, refusedByHTTP.count == asked.count { throw first }
+        if let first = refusedByHTTP.first, refusedByHTTP.count == failures.count { throw first }
         throw .inconclusive(failures.joined(separator: "\n"))
     }
 
@@ -147,6 +163,46 @@ final class RegistryConnection: Sendable {
             if let hold { call.headers.append(("x1-bmspy-timeout", "\(hold)")) }
         }
     }
+
+    // MARK: Learnt nodes
+
+    private func followNodes(after seconds: Int) {
+        DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(seconds)) { [weak self] in
+            self?.learnNodes()
+            self?.followNodes(after: Int(LearntNodes.interval / TimeSpan.second))
+        }
+    }
+
+    /// Also goes back to a given address as soon as one responds.
+    private func learnNodes() {
+        let order = failover.withLock(\.order)
+        for node in order.filter(nodes.contains) + order.filter({ !nodes.contains($0) }) {
+            guard let (statement, body) = listNodes(at: node, sendsToken: true) else { continue }
+            if nodes.contains(node), !nodes.contains(order[0]) { prefer(node) }
+            return learnt.withLock { $0.learn(from: body, statement, at: node) }
+        }
+    }
+
+    /// The address may have passed to a stranger, who must get neither a write nor the token.
+    private func isOfCluster(_ node: ServerAddress) -> Bool {
+        guard let (statement, _) = listNodes(at: node, sendsToken: false) else { return false }
+        return learnt.withLock { $0.admits(statement) }
+    }
+
+    private func listNodes(at node: ServerAddress, sendsToken: Bool) -> (NodeStatement, [UInt8])? {
+        let outcome = client.call(
+            .get, LearntNodes.target, at: node, milliseconds: 3_000, bytesMax: 1 << 24
+        ) { call in
+            if !sendsToken { call.headers = [] }
+            call.headers += [("\(NodeStatement.header)", "1"), ("User-Agent", CommandAgent.name)]
+        }
+        guard case .success(let reply) = outcome, let text = reply.header(NodeStatement.header)
+        else { return nil }
+        let statement = NodeStatement(text: text)
+        return statement.isWaiting ? nil : (statement, reply.body)
+    }
+
+    // MARK: The admin port
 
     /// A page of text at the admin port of a node.
     func page(

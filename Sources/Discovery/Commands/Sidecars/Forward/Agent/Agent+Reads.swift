@@ -15,13 +15,16 @@ extension Agent {
     {
         let request = call.request
         var response: AgentResponse?
+        lists.noteAsked(kind.keys, at: step.now)
         switch kind {
         case .heartbeat:
-            if !isOfNode(call.refusal, request) { response = Self.acknowledgement(of: request) }
-        case .list(let key) where hasNews(for: call, kind):
-            response = lists.serve(key, at: step.now)
+            // An acknowledgement would hide why a node refuses.
+            if call.refusal?.source != .node { response = request.api.acknowledgement(of: request) }
+        case .list(let read) where lists.age(of: read.key, at: step.now) >= read.ageLimit: break
+        case .list(let read) where hasNews(for: kind):
+            response = lists.serve(read.key, to: request, at: step.now)
         case .list where call.hold == nil: response = NodeAddresses.madeUpNodes(for: request)
-        case .poll(let poll) where hasNews(for: call, kind):
+        case .poll(let poll) where hasNews(for: kind):
             response = poll.response(from: lists, to: request, at: step.now)
         case .poll(let poll) where poll.isJoined && !poll.isKnown(to: lists): break
         case .list, .poll:
@@ -35,22 +38,22 @@ extension Agent {
             }
             response = responseAtDeadline(to: request, kind, at: step.now)
         case .delta:
+            // After a proxy's 404 the client would read all apps, and get an older list.
             // At once: py-eureka-client can hang for good if it stops while a delta is under way.
             lists.hashSpoiler.noteRefusedDelta(at: step.now)
-            response = call.refusal ?? .unavailable(nodes.cause, for: request)
-        case .write, .other: break
+            if call.refusal?.source != .node { response = .unavailable(nodes.cause, for: request) }
+        case .write, .update, .other: break
         }
-        if let response { step.respond(id, response, to: request) }
+        if let response { step.respond(id, response) }
         return response != nil
     }
 
-    func hasNews(for call: Call, _ kind: RequestKind) -> Bool {
+    func hasNews(for kind: RequestKind) -> Bool {
         switch kind {
         case .poll(let poll): return poll.hasNews(in: lists)
-        case .list(let key):
-            guard let list = lists[key] else { return false }
-            let index = call.request.consulIndex
-            return index == 0 || list.version > index && !list.response.isNotFound
+        case .list(let read):
+            guard let list = lists[read.key] else { return false }
+            return read.known == 0 || list.version > read.known && !list.response.isNotFound
         default: return false
         }
     }
@@ -59,10 +62,10 @@ extension Agent {
     private mutating func responseAtDeadline(
         to request: AgentRequest, _ kind: RequestKind, at now: Instant
     ) -> AgentResponse? {
-        guard case .list(let key) = kind else { return .native(-304) }
-        guard let list = lists[key], list.version == request.consulIndex || list.response.isNotFound
+        guard case .list(let read) = kind else { return .native(-304) }
+        guard let list = lists[read.key], list.version == read.known || list.response.isNotFound
         else { return nil }
-        return lists.serve(key, at: now)
+        return lists.serve(read.key, to: request, at: now)
     }
 
     func holdEnd(of call: Call) -> Instant {

@@ -6,134 +6,178 @@ internal import DiscoveryWire
 extension Agent {
     private static let retryPause = TimeSpan.second
     /// By then the lease has run out, and the name may have moved to another machine.
-    private static let leaseDeregistrationLifetime = TimeSpan.hour
-    /// Longer than any pause between two heartbeats.
-    private static let markLifetime = TimeSpan.day
+    private static let leaseWriteLifetime = TimeSpan.hour
+    /// The longest TTL.
+    private static let reportLifetime = TimeSpan.day
 
     /// Takes back a write that was kept before a restart. Returns false if the request is none.
-    mutating func restore(_ request: AgentRequest, id: Int, arrived: Instant, at now: Instant)
+    /// `home`: nil in a file of release 1.6.
+    mutating func restore(_ request: AgentRequest, id: Int, home: ClusterHome?, lastSign: Instant)
         -> Bool
     {
-        guard let write = ServiceWrite(request) else { return false }
-        let time = write.kind == .leaseRegistration ? now : arrived
-        writes[id] = DueWrite(id: id, request: request, write: write, arrived: time, isKept: true)
+        guard case .write(let write) = request.kind else { return false }
+        writes[id] = DueWrite(
+            id: id, request: request, write: write, home: home ?? nodes.home, lastSign: lastSign,
+            duty: .kept, isSaved: true)
         lastID = max(lastID, id)
         return true
     }
 
+    mutating func add(
+        _ write: ServiceWrite, _ request: AgentRequest, id: Int, in step: inout AgentStep
+    ) {
+        var due = DueWrite(
+            id: id, request: request, write: write, home: nodes.home, lastSign: step.now)
+        if write.isOfService, let service = write.service { leases[service] = nil }
+        if write.kind == .deregistration {
+            // So it also replaces the reports, which name no service.
+            due.write.checks = writes.related(to: due, in: nodes.home).flatMap(\.write.checks)
+        }
+        writes[id] = due
+        deliverWrites(in: &step)
+    }
+
     mutating func deliverWrites(in step: inout AgentStep) {
-        while let stuck = writes.firstStuck(nodesHang: nodes.areHanging) {
+        let home = nodes.home
+        while let stuck = writes.firstStuck(nodesHang: nodes.areHanging, in: home) {
             let cause = nodes.isOutage ? nodes.cause : "an earlier write still waits for a node"
             keep(stuck, orElse: .unavailable(cause, for: stuck.request), in: &step)
         }
-        for due in writes.ready(at: step.now, includingKept: !nodes.isOutage) {
+        for due in writes.ready(at: step.now, includingKept: nodes.upSince != nil, in: home) {
             writes[due.id]?.isUnderWay = true
-            send(due.id, Call(due.request, .write, at: step.now), in: &step)
+            let (api, replaced) = (due.request.api, replaced(by: due))
+            let heartbeat = due.duty == .repeatedIfLost ? api.heartbeat(for: due.request) : nil
+            let request = api.delivery(
+                of: due.request, age: due.duty == .kept ? step.now - due.lastSign : .zero,
+                replacesDeregistration: due.write.kind == .registration
+                    && replaced.contains { $0.write.kind == .deregistration })
+            send(due.id, Call(heartbeat ?? request, .write, at: step.now), in: &step)
         }
     }
 
-    /// A node has responded, and has not said that it is unable.
+    /// The response is not one for which the next node is asked.
     mutating func finishWrite(_ id: Int, _ response: AgentResponse, in step: inout AgentStep) {
-        guard let due = writes[id] else { return }
+        guard var due = writes[id] else { return }
+        // A second attempt follows a probe, which would have shown a proxy without its node.
+        let isOfNode = response.source == .node || due.complaint == response.summary
         let isFinal = response.status != 429 && Failover<Int>.isFinal(code: response.code ?? 0)
-        if due.isKept, !isFinal { return postpone(due, after: response, in: &step) }
-        remove(due, in: &step)
-        if response.isSuccess || response.isNotFound && due.isRemoval {
-            for mark in writes.marks(of: due.write.service) where mark.id < id {
-                remove(mark, in: &step)
-            }
-        } else if due.isKept {
-            step.log("\(due.title) is dropped, because a node refuses it: \(response.summary)")
+        if due.duty != .awaited, !isFinal || !isOfNode {
+            return postpone(due, after: response, in: &step)
         }
-        if !due.isKept { step.respond(id, response, to: due.request) }
+        if due.duty == .repeatedIfLost, response.isNotFound {
+            (due.duty, due.isUnderWay) = (.kept, false)
+            return writes[id] = due
+        }
+        remove(due, in: &step)
+        if response.isSuccess || response.isNotFound && due.write.isRemoval {
+            for old in replaced(by: due) { remove(old, in: &step) }
+            if due.write.needsLife, response.statement != nil { follow(lease: due) }
+        } else if due.duty == .kept, due.write.kind != .report {
+            step.log(
+                "\(due.write.title) is dropped, because a node refuses it: \(response.summary)")
+        }
+        if due.duty == .awaited { step.respond(id, response) }
     }
 
-    /// No node has taken the write. `refusal`: what the last one has said.
+    /// No node has taken the write. `refusal`: the best response.
     mutating func failWrite(
         _ id: Int, _ refusal: AgentResponse?, _ cause: String, in step: inout AgentStep
     ) {
         writes[id]?.isUnderWay = false
         guard let due = writes[id] else { return }
-        if due.isKept { return postpone(due, after: refusal, in: &step) }
+        if due.duty != .awaited { return postpone(due, after: refusal, in: &step) }
         let error = refusal ?? .unavailable(cause, for: due.request)
-        if due.write.kind == .leaseRegistration, isOfNode(refusal, due.request) {
-            return refuse(due, with: error, in: &step)
-        }
+        // A client with a lease tries again, and an acknowledgement would only hide the cause.
+        if due.write.needsLife, error.source == .node { return refuse(due, with: error, in: &step) }
         keep(due, orElse: error, in: &step)
         if let kept = writes[id] { postpone(kept, after: refusal, in: &step) }
-    }
-
-    /// Whether a node has refused, and not a load balancer. A client with a lease then gets the
-    /// refusal: the agent would not deliver its write, and would only hide the cause.
-    func isOfNode(_ refusal: AgentResponse?, _ request: AgentRequest) -> Bool {
-        guard let refusal, !nodes.isOutage else { return false }
-        return request.isNative ? refusal.code != nil : refusal.status == 503
     }
 
     private mutating func keep(
         _ due: DueWrite, orElse error: AgentResponse, in step: inout AgentStep
     ) {
-        if due.write.kind == .immediate { return refuse(due, with: error, in: &step) }
-        let problem = writes.hasRoom(for: due) ? step.save(due) : "too many writes are kept"
-        if let problem {
-            step.log("\(due.title) is refused, because it cannot be kept: \(problem)")
-            return refuse(due, with: error, in: &step)
+        guard due.write.mayBeKept else { return refuse(due, with: error, in: &step) }
+        let (acknowledgement, replaced) = (
+            due.request.api.acknowledgement(of: due.request), replaced(by: due)
+        )
+        // Most reports equal the last one, and need no sync of the disk.
+        if due.write.kind == .report, let last = replaced.last, last.isSaved,
+            last.request.target == due.request.target, last.request.body == due.request.body
+        {
+            (writes[due.id], writes[last.id]) = (nil, last.renewed(in: &step))
+            return step.respond(due.id, acknowledgement)
         }
-        writes[due.id]?.isKept = true
-        for old in writes.replaced(around: due.write) { remove(old, in: &step) }
-        step.respond(due.id, Self.acknowledgement(of: due.request), to: due.request)
+        let hasRoom = writes.hasRoom(for: due)
+        let problem = hasRoom ? step.save(due) : "too many writes are kept"
+        if let problem, due.write.needsFolder || !hasRoom {
+            step.log("\(due.write.title) is refused, because it cannot be kept: \(problem)")
+            return refuse(due, with: .unavailable(problem, for: due.request), in: &step)
+        }
+        writes[due.id]?.duty = .kept
+        writes[due.id]?.isSaved = problem == nil
+        // A replaced deregistration stays until a node has taken the registration.
+        for old in replaced
+        where old.write.kind != .deregistration || due.write.kind != .registration {
+            remove(old, in: &step)
+        }
+        step.respond(due.id, acknowledgement)
+    }
+
+    private func replaced(by due: DueWrite) -> [DueWrite] {
+        writes.related(to: due, in: nodes.home).filter { !$0.isUnderWay && due.replaces($0) }
     }
 
     private mutating func postpone(
         _ due: DueWrite, after refusal: AgentResponse?, in step: inout AgentStep
     ) {
         var due = due
-        (due.isUnderWay, due.retryAt) = (false, step.now + Self.retryPause)
-        if let summary = refusal?.summary, exchange(&due.complaint, with: summary) != summary {
-            step.log("\(due.title) is kept until a node takes it: \(summary)")
-        }
+        (due.isUnderWay, due.isAlive, due.retryAt) = (false, false, step.now + Self.retryPause)
         writes[due.id] = due
-        for old in writes.replaced(around: due.write) { remove(old, in: &step) }
+        // The line about the outage names a proxy's response.
+        guard let refusal, refusal.source != .stranger || nodes.upSince != nil else { return }
+        complain(of: due, refusal.summary, in: &step)
+    }
+
+    private mutating func complain(of due: DueWrite, _ cause: String, in step: inout AgentStep) {
+        if due.complaint == cause { return }
+        writes[due.id]?.complaint = cause
+        step.log("\(due.write.title) is kept until a node takes it: \(cause)")
     }
 
     private mutating func refuse(
         _ due: DueWrite, with error: AgentResponse, in step: inout AgentStep
     ) {
         writes[due.id] = nil
-        step.respond(due.id, error, to: due.request)
+        step.respond(due.id, error)
     }
 
-    private mutating func remove(_ due: DueWrite, in step: inout AgentStep) {
+    mutating func remove(_ due: DueWrite, in step: inout AgentStep) {
         writes[due.id] = nil
-        if due.isKept { step.actions.append(.erase(write: due.id)) }
+        if due.isSaved { step.actions.append(.erase(write: due.id)) }
     }
 
-    mutating func expireWrites(in step: inout AgentStep) {
-        for due in writes.all where due.isKept && !due.isUnderWay {
-            let age = step.now - due.arrived
-            if due.isMark, age > Self.markLifetime { remove(due, in: &step) }
-            if due.write.kind == .leaseDeregistration, age > Self.leaseDeregistrationLifetime {
+    /// To be called once a second.
+    mutating func sweepWrites(in step: inout AgentStep) {
+        for due in writes.all where due.duty != .awaited && !due.isUnderWay {
+            let (idle, title) = (step.now - due.lastSign, due.write.title)
+            if due.write.kind == .report, idle > Self.reportLifetime {
                 remove(due, in: &step)
-                step.log("\(due.title) is dropped, because no node has taken it for an hour")
+            } else if let lease = due.write.lease, idle > max(lease, Self.leaseWriteLifetime) {
+                remove(due, in: &step)
+                step.log("\(title) is dropped, because no node has taken it for an hour")
+            } else if nodes.upSince != nil, !due.home.admits(nodes.home) {
+                complain(of: due, "it was meant for another cluster", in: &step)
             }
         }
     }
+}
 
-    // MARK: Heartbeats
-
-    /// The response to a heartbeat of a marked instance; nil for any other. At a node, that
-    /// heartbeat would renew the record of the program's predecessor, perhaps with another port.
-    mutating func responseIfMarked(_ request: AgentRequest, at now: Instant) -> AgentResponse? {
-        guard writes.all.contains(where: \.isMark),
-            let service = ServiceWrite.service(renewedBy: request),
-            let mark = writes.marks(of: service).last
-        else { return nil }
-        writes[mark.id]?.arrived = now
-        if nodes.isOutage { return Self.acknowledgement(of: request) }
-        return request.isNative ? .native(-404) : AgentResponse(status: 404)
-    }
-
-    static func acknowledgement(of request: AgentRequest) -> AgentResponse {
-        request.isNative ? .native(0) : AgentResponse(status: request.method == .post ? 204 : 200)
+extension DueWrite {
+    /// After a heartbeat, or an equal report.
+    func renewed(in step: inout AgentStep) -> DueWrite {
+        var due = self
+        due.lastSign = step.now
+        if isSaved { step.actions.append(.touch(write: id)) }
+        return due
     }
 }

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The decisions of `discovery forward`. Like Core, it has no clock, socket or file.
@@ -18,16 +19,21 @@ struct Agent {
         let purpose: Purpose
         let began: Instant
         let hold: TimeSpan?
-        var node = 0
-        var tried: [Int] = []
-        /// The last response of a node that was unable.
+        /// The last one has the call.
+        var tried: [ServerAddress] = []
+        /// The last response that was not final. A node's outweighs any other.
         var refusal: AgentResponse?
         /// While the call is under way, it is overdue then. Otherwise it is sent again then.
         var dueAt = Instant.max
+        /// For a write; see `NodeStatement.deadlineHeader`.
+        var deadline: Int64?
 
         init(_ request: AgentRequest, _ purpose: Purpose, at now: Instant) {
-            (self.request, self.purpose, began, hold) = (request, purpose, now, request.hold)
+            (self.request, self.purpose) = (request, purpose)
+            (began, hold) = (now, request.api.hold(of: request))
         }
+
+        var node: ServerAddress { tried[tried.count - 1] }
     }
 
     static let patience = TimeSpan.second
@@ -37,14 +43,17 @@ struct Agent {
     var nodes: Reachability
     var lists = RememberedLists()
     var writes = DueWrites()
+    /// The delivered registrations whose providers send heartbeats, by instance.
+    var leases: [String: DueWrite] = [:]
     /// The calls under way.
     var calls: [Int: Call] = [:]
     /// The polls that no node has taken, and for which no list has news.
     var held: [Int: Call] = [:]
     var lastID = 0
     private var nextSweep = Instant.longAgo
+    private var hasMetOlderNode = false
 
-    init(nodes: [String]) { self.nodes = Reachability(nodes) }
+    init(nodes: LearntNodes) { self.nodes = Reachability(nodes) }
 
     mutating func newID() -> Int {
         lastID += 1
@@ -55,20 +64,20 @@ struct Agent {
 
     /// Returns the ID of the request.
     mutating func receive(_ request: AgentRequest, in step: inout AgentStep) -> Int {
-        let (id, kind) = (newID(), RequestKind(request))
-        if case .write(let write) = kind {
-            writes[id] = DueWrite(id: id, request: request, write: write, arrived: step.now)
-            deliverWrites(in: &step)
-        } else if case .heartbeat = kind, let response = responseIfMarked(request, at: step.now) {
-            step.respond(id, response, to: request)
-        } else {
-            lists.noteAsked(kind, at: step.now)
-            let call = Call(request, .client(kind), at: step.now)
-            // What the agent cannot do itself still gets its chance, until the round ends.
-            if !(nodes.areHanging && standIn(id, call, kind, in: &step)) {
-                send(id, call, in: &step)
-            }
+        let (id, kind) = (newID(), request.kind)
+        switch kind {
+        case .write(let write):
+            add(write, request, id: id, in: &step)
+            return id
+        case .heartbeat(let instance) where takeHeartbeat(of: instance, in: &step):
+            step.respond(id, request.api.acknowledgement(of: request))
+            return id
+        case .update(let instances): forget(leasesOf: instances, in: &step)
+        default: break
         }
+        let call = Call(request, .client(kind), at: step.now)
+        // What the agent cannot do itself still gets its chance, until the round ends.
+        if !(nodes.areHanging && standIn(id, call, kind, in: &step)) { send(id, call, in: &step) }
         return id
     }
 
@@ -87,39 +96,71 @@ struct Agent {
     mutating func receive(_ response: AgentResponse, to id: Int, in step: inout AgentStep) {
         guard var call = calls.removeValue(forKey: id) else { return }
         defer { advance(in: &step) }
-        if case .probe = call.purpose {
-            let problem = response.isOfGateway ? response.summary : nil
-            nodes.noteProbe(of: call.node, problem: problem, at: step.now)
+        var response = response
+        if call.request.route != nil { response.code = response.nativeCode }
+        response.source = nodes.source(of: response, to: call.request, from: call.node)
+        if case .probe = call.purpose { return takeProbe(response, call, in: &step) }
+        switch response.source {
+        case .node: noteResponse(response, of: call.node, in: &step)
+        case .probablyNode: nodes.isSuspected = true
+        case .stranger: break
         }
-        if !response.isOfGateway { noteResponse(of: call.node, in: &step) }
-        if case .probe = call.purpose { return }
-        // In Consul's API 500 is also a client's mistake, and all nodes give 501 alike.
-        if response.status >= (call.request.isNative ? 500 : 502)
+        if response.source == .stranger || response.isUnable
             || !Failover<Int>.isFinal(code: response.code ?? 0)
         {
             nodes.failover.moveOn(from: call.node)
         }
-        if response.isUnable {
-            call.refusal = response
+        guard isFinal(response, to: id, call) else {
+            // The node's clock may only be ahead of all that were known, so it gets a second try.
+            if response.statement?.clock ?? 0 > call.deadline ?? .max, call.refusal == nil {
+                call.tried = []
+            }
+            if response.source == .node || call.refusal?.source != .node { call.refusal = response }
             return sendToNext(id, call, after: response.summary, in: &step)
         }
         switch call.purpose {
         case .client(let kind):
-            var response = response
+            if case .heartbeat(let instance) = kind, response.isNotFound, response.source == .node {
+                leases[instance] = nil
+            }
             lists.take(&response, to: kind, at: step.now)
-            step.respond(id, response, to: call.request)
+            NodeAddresses.replace(in: &response, for: call.request)
+            step.respond(id, response)
         case .write: finishWrite(id, response, in: &step)
         case .refresh(let key):
-            lists.takeRefresh(
-                response, of: key, request: call.request, began: call.began, at: step.now)
+            lists.takeRefresh(response, of: key, call.request, began: call.began, at: step.now)
         case .probe: break
         }
+    }
+
+    /// Whoever has sent it, a client has to learn that it is denied, or has to register again.
+    private func isFinal(_ response: AgentResponse, to id: Int, _ call: Call) -> Bool {
+        if response.source != .stranger { return !response.isUnable }
+        if response.statement != nil { return false }
+        switch call.purpose {
+        case .client(.heartbeat): return response.isDenied || response.isNotFound
+        case .write:
+            return writes[id]?.duty == .awaited
+                && (response.isDenied || response.isNotFound && writes[id]?.write.kind == .report)
+        default: return response.isDenied
+        }
+    }
+
+    private mutating func takeProbe(
+        _ response: AgentResponse, _ call: Call, in step: inout AgentStep
+    ) {
+        let problem = response.source == .node ? nil : response.summary
+        nodes.noteProbe(of: call.node, problem: problem, after: step.now - call.began)
+        guard problem == nil else { return }
+        noteResponse(response, of: call.node, in: &step)
+        guard let statement = response.statement else { return }
+        nodes.learnt.learn(from: response.plainBytes, statement, at: call.node)
     }
 
     mutating func noteFailure(_ cause: String, of id: Int, in step: inout AgentStep) {
         guard let call = calls.removeValue(forKey: id) else { return }
         if case .probe = call.purpose {
-            nodes.noteProbe(of: call.node, problem: cause, at: step.now)
+            nodes.noteProbe(of: call.node, problem: cause, after: step.now - call.began)
         } else {
             nodes.failover.moveOn(from: call.node)
             sendToNext(id, call, after: cause, in: &step)
@@ -138,8 +179,10 @@ struct Agent {
         if step.now >= nextSweep {
             nextSweep = step.now + TimeSpan.second
             lists.sweep(at: step.now)
-            expireWrites(in: &step)
+            sweepWrites(in: &step)
+            sweepLeases(at: step.now)
         }
+        awaitLife(in: &step)
         advance(in: &step)
     }
 
@@ -151,12 +194,19 @@ struct Agent {
             }
             leave(hanging, in: &step)
         }
-        for node in nodes.beginRoundIfDue(at: step.now) {
-            var probe = Call(AgentRequest(.get, Route.nodes.path), .probe, at: step.now)
+        for node in nodes.takeDueProbes(at: step.now) {
+            let request = AgentRequest(
+                .get, LearntNodes.target, headers: ["User-Agent": CommandAgent.name])
             let id = newID()
-            probe.node = node
+            var probe = Call(request, .probe, at: step.now)
+            probe.tried = [node]
             calls[id] = probe
-            step.actions.append(.call(id, probe.request, node: node))
+            // A learnt address may have passed to a stranger.
+            let isTrusted = nodes.failover.order.contains(node)
+            step.actions.append(
+                .call(
+                    id, request, at: node, timeout: Reachability.probeTimeout, sendsToken: isTrusted
+                ))
         }
         if !writes.all.isEmpty { deliverWrites(in: &step) }
         while !nodes.isOutage, let (key, request) = lists.nextRefresh(at: step.now) {
@@ -168,25 +218,34 @@ struct Agent {
 
     mutating func send(_ id: Int, _ call: Call, in step: inout AgentStep) {
         var (call, request) = (call, call.request)
-        call.node = nodes.failover.order.first { !call.tried.contains($0) } ?? 0
-        call.tried.append(call.node)
+        call.tried.append(nodes.next(after: call.tried) ?? nodes.failover.order[0])
         call.dueAt = step.now + Self.patience
         if let hold = call.hold, case .client(let kind) = call.purpose {
             // A node would respond at once to a poll for which even the agent has news.
-            if !hasNews(for: call, kind) { call.dueAt = call.began + hold + Self.holdGrace }
+            if !hasNews(for: kind) { call.dueAt = call.began + hold + Self.holdGrace }
             if step.now - call.began > Self.patience, request.method == .get {
-                request = request.held(for: holdEnd(of: call) - step.now)
+                let rest = (holdEnd(of: call) - step.now) / TimeSpan.millisecond
+                request = request.api.shortened(request, to: max(1, rest))
             }
         }
+        var timeout = request.timeout
+        if case .write = call.purpose {
+            // The write is given up only after its deadline.
+            call.deadline = nodes.clock.milliseconds(at: step.now + nodes.hangTime)
+            request.headers[NodeStatement.deadlineHeader] = call.deadline.map { "\($0)" }
+            timeout = nodes.hangTime + Self.holdGrace
+        }
         calls[id] = call
-        step.actions.append(.call(id, request, node: call.node))
+        step.actions.append(.call(id, request, at: call.node, timeout: timeout))
     }
 
     private mutating func sendToNext(
         _ id: Int, _ call: Call, after failure: String, in step: inout AgentStep
     ) {
-        if call.tried.count < nodes.names.count { return send(id, call, in: &step) }
-        if call.refusal?.isOfGateway ?? true { nodes.isSuspected = true }
+        if !nodes.areHanging, nodes.next(after: call.tried) != nil {
+            return send(id, call, in: &step)
+        }
+        if call.refusal?.source != .node { nodes.noteNoNodeResponded() }
         giveUp(id, call, "no node of the registry responds: \(failure)", in: &step)
     }
 
@@ -194,15 +253,13 @@ struct Agent {
         switch call.purpose {
         case .client(let kind):
             if standIn(id, call, kind, in: &step) { return }
-            step.respond(
-                id, call.refusal ?? .unavailable(cause, for: call.request), to: call.request)
+            step.respond(id, call.refusal ?? .unavailable(cause, for: call.request))
         case .write: failWrite(id, call.refusal, cause, in: &step)
         case .refresh: lists.noteRefreshFailed()
         case .probe: break
         }
     }
 
-    /// A node that thaws does not carry out a write whose connection is closed.
     private mutating func close(_ id: Int, in step: inout AgentStep) -> Call? {
         step.actions.append(.cancel(id))
         return calls.removeValue(forKey: id)
@@ -226,23 +283,31 @@ struct Agent {
     }
 
     /// Takes the calls away from nodes that hang.
-    private mutating func leave(_ hanging: Set<Int>, in step: inout AgentStep) {
+    private mutating func leave(_ hanging: Set<ServerAddress>, in step: inout AgentStep) {
         for id in calls.filter({ hanging.contains($0.value.node) }).keys.sorted() {
             guard let call = calls[id] else { continue }
             if case .probe = call.purpose { continue }
-            if !nodes.isOutage, call.tried.count == nodes.names.count { continue }
+            // Before its deadline, a write could still arrive behind its successor.
+            if call.deadline ?? 0 > nodes.clock.milliseconds(at: step.now) ?? 0 { continue }
+            if !nodes.isOutage, nodes.next(after: call.tried) == nil { continue }
             _ = close(id, in: &step)
             nodes.isOutage ? giveUp(id, call, nodes.cause, in: &step) : send(id, call, in: &step)
         }
     }
 
-    private mutating func noteResponse(of node: Int, in step: inout AgentStep) {
+    private mutating func noteResponse(
+        _ response: AgentResponse, of node: ServerAddress, in step: inout AgentStep
+    ) {
         if let began = nodes.outageBegan {
-            lists.noteOutageEnded(at: step.now)
             step.log(
-                "\(nodes.names[node]) responds, after an outage of "
-                    + "\((step.now - began) / TimeSpan.second) s")
+                "\(node) responds, after an outage of \((step.now - began) / TimeSpan.second) s")
+            noteReturnOfNodes()
         }
-        nodes.noteResponse(of: node)
+        if response.statement == nil, !exchange(&hasMetOlderNode, with: true) {
+            step.log(
+                "\(node) is a bilibili node or has a release before 2.0, so this program is a "
+                    + "plain proxy for it, and remembers none of its lists")
+        }
+        nodes.noteResponse(of: node, response.statement, at: step.now)
     }
 }

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A request as it goes to a node, but without the token of `forward`.
@@ -10,102 +9,93 @@ struct AgentRequest: Sendable {
     let method: Method
     /// Path and query, encoded.
     let target: String
-    var headers: Pairs
+    var headers: Headers
     let body: [UInt8]
     /// How the client calls this program.
     var host = ""
     /// Decoded.
     let path: String
-    let query: Pairs
-    let isNative: Bool
+    let encodedPath: Substring
+    let api: any ForwardedProtocol
+    /// Nil unless the path is one of the native API.
     let route: Route?
 
-    static let holdHeader = "x1-bmspy-timeout"
     /// The highest `polls.hold_seconds`.
-    static let holdMax = 38 * TimeSpan.second
-    private static let envoyPath = "/v3/discovery:endpoints"
+    private static let holdMax = 38 * TimeSpan.second
 
-    init(_ method: Method, _ target: String, headers: Pairs = [], body: [UInt8] = []) {
+    init(_ method: Method, _ target: String, headers: Headers = [:], body: [UInt8] = []) {
         (self.method, self.target, self.headers, self.body) = (method, target, headers, body)
-        let bytes = Array(target.utf8)
-        let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
-        path = String(decoding: PathText.cleaned(bytes.span.extracting(..<mark)), as: UTF8.self)
-        query = QueryText.pairs(bytes.span.extracting(min(mark + 1, bytes.count)...))
-        (isNative, route) = (path.hasPrefix("/discovery/"), Self.routes[path])
+        encodedPath = target[..<(target.utf8.firstIndex(of: UInt8(ascii: "?")) ?? target.endIndex)]
+        path = String(decoding: PathText.cleaned(encodedPath.utf8.span), as: UTF8.self)
+        let native = path.hasPrefix("/discovery/") ? NativeForwarding(path: path) : nil
+        route = native?.route
+        api =
+            if let native {
+                native
+            } else if path.hasPrefix("/v1/") {
+                ConsulForwarding()
+            } else if path.hasPrefix("/eureka/") {
+                EurekaForwarding(encodedPath: encodedPath)
+            } else {
+                OtherForwarding()
+            }
     }
 
-    var encodedPath: Substring { target.prefix { $0 != "?" } }
-    var isWrite: Bool { method != .get && path != Self.envoyPath }
+    var encodedQuery: Substring { Substring(target.utf8[encodedPath.endIndex...].dropFirst()) }
+    /// Parsed at each use.
+    var query: Pairs { QueryText.pairs(encodedQuery.utf8.span) }
+    var isWrite: Bool { method != .get && path != OtherForwarding.envoyPath }
+    /// Nil for a client on loopback.
+    var client: String? { headers["X-Forwarded-For"] }
 
-    private static let routes = Dictionary(Route.allCases.map { ($0.path, $0) }) { $1 }
-
-    /// `name` is in lower case.
-    func header(_ name: String) -> String? {
-        headers.first { $0.name.utf8.count == name.utf8.count && $0.name.lowercased() == name }?
-            .value
+    /// An operator wants the present state, and has to learn that a write was not carried out.
+    var isOfOperator: Bool {
+        headers["User-Agent"] == CommandAgent.name && headers["Discovery-Sidecar"] == nil
     }
 
-    func parameter(_ name: String) -> String? {
-        query.first { $0.name == name && !$0.value.isEmpty }?.value
+    var kind: RequestKind {
+        let kind = api.kind(of: self)
+        guard isOfOperator else { return kind }
+        switch kind {
+        case .write(var write):
+            write.mayBeKept = false
+            return .write(write)
+        case .update: return kind
+        default: return .other
+        }
     }
 
-    /// The headers by which a node tells who is asking.
-    var credentials: [String: String] {
+    /// The client's own tokens, with the names of their headers in lower case.
+    var tokens: [String: String] {
         var found: [String: String] = [:]
-        for name in ["authorization", "discovery-token", "x-consul-token", "x-forwarded-for"] {
-            found[name] = header(name)
+        for name: StaticString in ["authorization", "discovery-token", "x-consul-token"] {
+            if let token = headers[name] { found["\(name)"] = token }
         }
         return found
     }
 
-    /// An operator wants the present state, and has to learn that a write was not carried out.
-    var isOfOperator: Bool {
-        header("user-agent") == CommandAgent.name && header(CommandAgent.sidecarHeader) == nil
+    func with(path: String) -> AgentRequest {
+        AgentRequest(method, path + target[encodedPath.endIndex...], headers: headers, body: body)
     }
 
-    // MARK: Times
-
-    /// The index of a blocking query; otherwise 0. Clients begin with 0 or 1.
-    var consulIndex: Int64 {
-        guard path.hasPrefix("/v1/"), let index = parameter("index").flatMap({ Int64($0) }) else {
-            return 0
-        }
-        return index > 1 ? index : 0
+    /// With this parameter in the place of all of its name; nil removes them.
+    func setting(_ name: String, to value: String?) -> AgentRequest {
+        let pairs = query.filter { $0.name != name } + (value.map { [(name, $0)] } ?? [])
+        let target = pairs.isEmpty ? "\(encodedPath)" : "\(encodedPath)?\(FormText.join(pairs))"
+        return AgentRequest(method, target, headers: headers, body: body)
     }
 
-    /// How long a node may hold the request; nil if it has to respond at once.
-    var hold: TimeSpan? {
-        let milliseconds: Int64?
-        if let route, [.poll, .polls, .events].contains(route) {
-            milliseconds = header(Self.holdHeader).flatMap { Int64($0) }
-        } else if path == Self.envoyPath {
-            // A node responds after three quarters of Envoy's time.
-            let given = header("x-envoy-expected-rq-timeout-ms").flatMap { Int64($0) }
-            milliseconds = (given ?? 1_000) / 4 * 3
-        } else if method == .get, consulIndex > 0 || parameter("hash") != nil {
-            milliseconds = parameter("wait").flatMap(GoDuration.nanoseconds).map { $0 / 1_000_000 }
-        } else {
-            return nil
-        }
-        guard let milliseconds, milliseconds > 0 else { return Self.holdMax }
-        return min(milliseconds, Self.holdMax / TimeSpan.millisecond) * TimeSpan.millisecond
-    }
-
-    /// The same poll or blocking query, which a node holds for `time` at most.
-    func held(for time: TimeSpan) -> AgentRequest {
-        let milliseconds = max(1, time / TimeSpan.millisecond)
-        var request = self
-        if isNative {
-            request.headers.removeAll { $0.name.lowercased() == Self.holdHeader }
-            request.headers.append((Self.holdHeader, "\(milliseconds)"))
-            return request
-        }
-        let pairs = query.filter { $0.name != "wait" } + [("wait", "\(milliseconds)ms")]
-        return AgentRequest(method, "\(encodedPath)?\(FormText.join(pairs))", headers: headers)
+    /// How long a node may hold a request whose client asks for this time.
+    static func hold(milliseconds: Int64?) -> TimeSpan {
+        guard let milliseconds, milliseconds > 0 else { return holdMax }
+        return min(milliseconds, holdMax / TimeSpan.millisecond) * TimeSpan.millisecond
     }
 
     /// How long a node that responds to other requests may take, before the next node is asked.
-    var timeout: TimeSpan {
-        (route ?? (isNative || isWrite ? .register : .poll)).seconds * TimeSpan.second
-    }
+    var timeout: TimeSpan { (route ?? (isWrite ? .register : .poll)).seconds * TimeSpan.second }
+}
+
+extension AgentRequest.Pairs {
+    /// The first value that is not empty.
+    subscript(name: String) -> String? { first { $0.name == name && !$0.value.isEmpty }?.value }
 }

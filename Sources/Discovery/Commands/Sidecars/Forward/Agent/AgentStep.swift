@@ -1,12 +1,17 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 
 /// The time of one input of the `Agent`, and what has to be done because of it.
 struct AgentStep {
     enum Action {
-        case call(Int, AgentRequest, node: Int)
+        case call(Int, AgentRequest, at: ServerAddress, timeout: TimeSpan, sendsToken: Bool = true)
+        /// The request must never arrive afterwards.
         case cancel(Int)
         case respond(Int, AgentResponse)
-        /// Removes a write that was saved.
+        /// Finds out whether the provider of a kept registration accepts connections.
+        case probePort(of: DueWrite)
+        /// Saves that a write has been repeated, or that its provider has sent a heartbeat.
+        case touch(write: Int)
         case erase(write: Int)
         case log(String)
     }
@@ -17,9 +22,7 @@ struct AgentStep {
     /// To be carried out in this order.
     var actions: [Action] = []
 
-    mutating func respond(_ id: Int, _ response: AgentResponse, to request: AgentRequest) {
-        var response = response
-        response.body = NodeAddresses.replaced(in: response.body, for: request)
+    mutating func respond(_ id: Int, _ response: AgentResponse) {
         actions.append(.respond(id, response))
     }
 

@@ -1,43 +1,62 @@
 internal import DiscoveryCore
-internal import DiscoveryWire
+internal import DiscoveryHTTP
 
 /// A write, from its arrival until a node gives a final response.
 struct DueWrite {
-    let id: Int
+    enum Duty {
+        /// The client waits for the response.
+        case awaited
+        /// The agent has acknowledged the write, and so has to deliver it.
+        case kept
+        /// A node has taken this registration before an outage. It goes out again only if a
+        /// heartbeat gets "not found", as it would from its client.
+        case repeatedIfLost
+    }
+
+    var id: Int
     let request: AgentRequest
-    let write: ServiceWrite
-    /// For a mark, the time of the last heartbeat.
-    var arrived: Instant
-    /// Whether the agent has acknowledged the write, and so has to deliver it.
-    var isKept = false
+    var write: ServiceWrite
+    var home: ClusterHome
+    /// The arrival, or the last heartbeat or equal report since.
+    var lastSign: Instant
+    var duty = Duty.awaited
+    var isSaved = false
     var isUnderWay = false
+    /// Whether the provider has shown life since a node has returned.
+    var isAlive = false
+    /// When the write, or the probe of its port, may be tried again.
     var retryAt = Instant.longAgo
     /// The last refusal that was logged.
     var complaint = ""
 
-    /// An acknowledged registration with a lease is never delivered, because its program may be
-    /// dead by then. It only marks the instance, whose next heartbeat gets "not found".
-    var isMark: Bool { isKept && write.kind == .leaseRegistration }
+    var waitsForLife: Bool { duty != .awaited && write.needsLife && !isAlive }
 
     var byteCount: Int {
-        request.headers.reduce(request.body.count + request.target.utf8.count) {
+        request.headers.fields.reduce(request.body.count + request.target.utf8.count) {
             $0 + $1.name.utf8.count + $1.value.utf8.count
         }
     }
 
-    var isRemoval: Bool {
-        request.path.contains("/deregister/") || write.kind == .leaseDeregistration
-    }
-
-    var title: String {
-        let subject = write.kind == .check ? "the check \(write.checks[0])" : write.service ?? ""
-        return "the \(isRemoval ? "deregistration" : "registration") of \(subject)"
-    }
-
-    /// Another client may lack the right to the service, so its write replaces nothing.
+    /// Another client may lack the right to the service, so its write replaces no kept write.
     func replaces(_ earlier: DueWrite) -> Bool {
-        write.replaces(earlier.write) && request.credentials == earlier.request.credentials
-            && request.parameter("token") == earlier.request.parameter("token")
+        guard earlier.id < id, earlier.duty != .awaited, write.replaces(earlier.write) else {
+            return false
+        }
+        let (one, other) = (request, earlier.request)
+        return earlier.duty == .repeatedIfLost
+            || one.tokens == other.tokens && one.client == other.client
+                && one.query["token"] == other.query["token"]
+    }
+
+    /// The order of related writes. A replaced write waits too, so that it still goes out if its
+    /// successor is refused or never shows life.
+    func waits(for other: DueWrite) -> Bool {
+        if other.isUnderWay || other.replaces(self) { return true }
+        if replaces(other) { return false }
+        // No service waits for a check, which a node can refuse for as long as a partition lasts.
+        if write.isOfService, !other.write.isOfService { return false }
+        return other.id < id
+            || duty == .kept && !write.isOfService && other.write.kind == .registration
     }
 }
 
@@ -50,9 +69,9 @@ struct DueWrites {
     private(set) var all: [DueWrite] = []
 
     subscript(id: Int) -> DueWrite? {
-        get { all.first { $0.id == id } }
+        get { all.last { $0.id == id } }
         set {
-            guard let index = all.firstIndex(where: { $0.id == id }) else {
+            guard let index = all.lastIndex(where: { $0.id == id }) else {
                 return all.append(contentsOf: [newValue].compactMap(\.self))
             }
             if let newValue { all[index] = newValue } else { all.remove(at: index) }
@@ -60,52 +79,41 @@ struct DueWrites {
     }
 
     func hasRoom(for write: DueWrite) -> Bool {
-        let kept = all.lazy.filter(\.isKept).map(\.byteCount)
+        let kept = all.lazy.filter { $0.duty == .kept && !write.replaces($0) }.map(\.byteCount)
         return kept.count < Self.countMax && kept.reduce(write.byteCount, +) <= Self.bytesMax
     }
 
-    func marks(of service: String?) -> [DueWrite] {
-        all.filter { $0.isMark && $0.write.service == service }
+    /// The other writes of the same service or check, without those for another cluster.
+    func related(to due: DueWrite, in home: ClusterHome) -> [DueWrite] {
+        all.indices.filter { all[$0].write.isRelated(to: due.write) }.map { all[$0] }
+            .filter { $0.id != due.id && $0.home.admits(home) }
     }
 
     /// The first write whose client would have to wait for a node that does not take a write.
-    func firstStuck(nodesHang: Bool) -> DueWrite? {
-        let index = all.indices.first { index in
-            !all[index].isKept && !all[index].isUnderWay
-                && (nodesHang || isBehind(index) { $0.isKept })
+    func firstStuck(nodesHang: Bool, in home: ClusterHome) -> DueWrite? {
+        all.first { due in
+            due.duty == .awaited && !due.isUnderWay
+                && (nodesHang
+                    || related(to: due, in: home).contains {
+                        $0.duty != .awaited && due.waits(for: $0)
+                    })
         }
-        return index.map { all[$0] }
     }
 
-    func ready(at now: Instant, includingKept: Bool) -> [DueWrite] {
-        var room = includingKept ? Self.deliveriesMax - all.count { $0.isKept && $0.isUnderWay } : 0
+    /// The writes that can go out now. No two of them are related.
+    func ready(at now: Instant, includingKept: Bool, in home: ClusterHome) -> [DueWrite] {
+        let underWay = all.count { $0.duty != .awaited && $0.isUnderWay }
+        var room = includingKept ? Self.deliveriesMax - underWay : 0
         var ready: [DueWrite] = []
-        for index in all.indices where !all[index].isUnderWay && !all[index].isMark {
-            if all[index].isKept, room <= 0 || all[index].retryAt > now { continue }
-            if isBehind(index, where: { _ in true }) { continue }
-            if all[index].isKept { room -= 1 }
-            ready.append(all[index])
+        for due in all where !due.isUnderWay && !due.waitsForLife {
+            if due.duty != .awaited, room <= 0 || due.retryAt > now || !due.home.admits(home) {
+                continue
+            }
+            if related(to: due, in: home).contains(where: due.waits) { continue }
+            if ready.contains(where: { $0.write.isRelated(to: due.write) }) { continue }
+            if due.duty != .awaited { room -= 1 }
+            ready.append(due)
         }
         return ready
-    }
-
-    private func isBehind(_ index: Int, where matches: (DueWrite) -> Bool) -> Bool {
-        all[..<index].contains {
-            matches($0) && !$0.isMark && all[index].write.waits(for: $0.write)
-        }
-    }
-
-    /// The kept writes of that service or check which later kept writes make needless.
-    func replaced(around write: ServiceWrite) -> [DueWrite] {
-        var (later, replaced) = ([DueWrite](), [DueWrite]())
-        for due in all.reversed() where due.isKept && due.write.isRelated(to: write) {
-            let hasCheckBehind = due.write.kind == .registration && later.last?.write.kind == .check
-            if !due.isUnderWay, !hasCheckBehind, later.contains(where: { $0.replaces(due) }) {
-                replaced.append(due)
-            } else {
-                later.append(due)
-            }
-        }
-        return replaced
     }
 }

@@ -1,76 +1,132 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 internal import DiscoveryWire
+
+/// The cluster that a write is meant for, or that the agent calls.
+struct ClusterHome: Sendable {
+    /// Nil until a node has stated it.
+    let cluster: ClusterIdentity?
+    /// The given addresses.
+    let servers: [String]
+
+    func admits(_ other: ClusterHome) -> Bool {
+        if let cluster, let other = other.cluster { return cluster.admits(other) }
+        return servers.contains(where: other.servers.contains)
+    }
+}
 
 /// Decides once, for all requests, which node to ask and whether there is an outage.
 ///
 /// A failed or overdue request begins a round, in which all nodes are probed at once. A round
 /// without any response is an outage, and rounds go on until a response ends it.
 struct Reachability {
-    private struct Round {
-        let began: Instant
-        /// The nodes that have not responded to anything.
-        var unresponsive: Set<Int>
-        /// The unresponsive nodes whose probe has not failed quickly either.
-        var hanging: Set<Int>
+    private enum State {
+        /// At the start, and after a request has failed at all addresses.
+        case unknown
+        case up(since: Instant)
+        /// `hangs`: whether asking the nodes would keep a client waiting.
+        case outage(since: Instant, hangs: Bool)
     }
 
+    private struct Round {
+        let began: Instant
+        var responsive: [ServerAddress] = []
+        /// The nodes that have neither responded to anything nor failed quickly.
+        var hanging: Set<ServerAddress>
+    }
+
+    /// A probe outlasts its round, so that slow nodes show.
+    static let probeTimeout = 5 * TimeSpan.second
     /// With the second until a request is overdue, a program starts within 3 s.
     private static let usualLimit = 1_500 * TimeSpan.millisecond
     private static let interval = TimeSpan.second
     private static let quickFailure = 250 * TimeSpan.millisecond
 
-    let names: [String]
-    var failover: Failover<Int>
-    var isSuspected = false
-    private(set) var outageBegan: Instant?
-    /// In an outage: whether asking the nodes would keep a client waiting.
-    private(set) var areHanging = false
+    /// The given addresses, and one learnt node while none of them responds.
+    var failover: Failover<ServerAddress>
+    var learnt: LearntNodes
+    private(set) var clock = NodeClock()
+    var isSuspected = true
+    /// The addresses whose last sign of a node had no statement.
+    private(set) var olderNodes: Set<ServerAddress> = []
+    private let servers: [String]
+    private var state = State.unknown
     private var failure = ""
     private var limit = Self.usualLimit
     private var round: Round?
-    private var nextRound = Instant.longAgo
-    /// When each probe under way began. A probe outlasts its round, so that slow nodes show.
-    private var probes: [Int: Instant] = [:]
+    private var lastProbes = Instant.longAgo
 
-    init(_ names: [String]) { (self.names, failover) = (names, Failover(Array(names.indices))) }
+    init(_ learnt: LearntNodes) {
+        (self.learnt, failover) = (learnt, Failover(learnt.given))
+        servers = learnt.given.map { "\($0)" }
+    }
 
+    var home: ClusterHome { ClusterHome(cluster: learnt.cluster, servers: servers) }
+    var upSince: Instant? { if case .up(let since) = state { since } else { nil } }
+    var outageBegan: Instant? { if case .outage(let since, _) = state { since } else { nil } }
+    var areHanging: Bool { if case .outage(_, let hangs) = state { hangs } else { false } }
     var isOutage: Bool { outageBegan != nil }
     var cause: String { "no node of the registry responds: \(failure)" }
 
-    /// Returns the nodes to probe now.
-    mutating func beginRoundIfDue(at now: Instant) -> [Int] {
-        guard isSuspected || isOutage, round == nil, now >= nextRound else { return [] }
-        let all = Set(names.indices)
-        round = Round(began: now, unresponsive: all, hanging: all)
-        (isSuspected, nextRound) = (false, now + Self.interval)
+    /// No call that hangs is given up sooner.
+    var hangTime: TimeSpan { Agent.patience + limit }
+
+    func next(after tried: [ServerAddress]) -> ServerAddress? {
+        failover.order.first { !tried.contains($0) }
+    }
+
+    func source(of response: AgentResponse, to request: AgentRequest, from node: ServerAddress)
+        -> AgentResponse.Source
+    {
+        let isGiven = learnt.given.contains(node)
+        if let statement = response.statement {
+            return !statement.isWaiting && (isGiven || learnt.admits(statement)) ? .node : .stranger
+        }
+        if isGiven, request.route == nil ? response.isSuccess : response.code != nil {
+            return .node
+        }
+        return olderNodes.contains(node) && !response.isUnable ? .probablyNode : .stranger
+    }
+
+    // MARK: Rounds
+
+    /// Returns the nodes to probe now. Without a suspicion, one node is asked for the others.
+    mutating func takeDueProbes(at now: Instant) -> [ServerAddress] {
+        let isRoutine = upSince != nil && !isSuspected
+        guard round == nil, lastProbes <= now - (isRoutine ? LearntNodes.interval : Self.interval)
+        else { return [] }
+        (isSuspected, lastProbes) = (false, now)
+        let usesGiven = upSince != nil && failover.order.count == learnt.given.count
+        if isRoutine, usesGiven { return [failover.order[0]] }
+        let all =
+            failover.order
+            + (usesGiven ? [] : learnt.addresses.filter { !failover.order.contains($0) })
+        round = Round(began: now, hanging: Set(all))
         failure = isOutage ? failure : "no response within \(limit / TimeSpan.millisecond) ms"
-        let idle = names.indices.filter { probes[$0] == nil }
-        for node in idle { probes[node] = now }
-        return idle
+        return all
     }
 
     /// Returns the nodes that hang, if a round has ended.
-    mutating func endRoundIfDue(at now: Instant) -> Set<Int>? {
+    mutating func endRoundIfDue(at now: Instant) -> Set<ServerAddress>? {
         guard let ended = round, ended.hanging.isEmpty || now - ended.began >= limit else {
             return nil
         }
         round = nil
-        if ended.unresponsive.count == names.count {
-            (outageBegan, areHanging) = (outageBegan ?? now, !ended.hanging.isEmpty)
-        } else {
-            while ended.unresponsive.contains(failover.order[0]) {
-                failover.moveOn(from: failover.order[0])
-            }
+        if ended.responsive.isEmpty {
+            state = .outage(since: outageBegan ?? now, hangs: !ended.hanging.isEmpty)
+        } else if !ended.responsive.contains(failover.order[0]) {
+            use(ended.responsive.first(where: learnt.given.contains) ?? ended.responsive[0])
         }
         return ended.hanging
     }
 
-    /// `problem`: nil for a response, which has to be noted afterwards.
-    mutating func noteProbe(of node: Int, problem: String?, at now: Instant) {
-        let time = now - (probes.removeValue(forKey: node) ?? now)
+    /// `problem`: nil for a node's response, which has to be noted afterwards.
+    mutating func noteProbe(of node: ServerAddress, problem: String?, after time: TimeSpan) {
         if let problem {
-            failure = "\(names[node]): \(problem)"
+            if learnt.given.contains(node) { failure = "\(node): \(problem)" }
             if time < Self.quickFailure { round?.hanging.remove(node) }
+            if round == nil, node == failover.order[0] { isSuspected = true }
+            olderNodes.remove(node)
         } else if time < Self.usualLimit {
             limit = Self.usualLimit
         } else if isOutage {
@@ -80,11 +136,31 @@ struct Reachability {
         }
     }
 
-    mutating func noteResponse(of node: Int) {
-        round?.unresponsive.remove(node)
-        round?.hanging.remove(node)
-        guard isOutage else { return }
-        (outageBegan, areHanging) = (nil, false)
-        while failover.order[0] != node { failover.moveOn(from: failover.order[0]) }
+    /// Kept writes then wait until a node responds again.
+    mutating func noteNoNodeResponded() {
+        if !isOutage { state = .unknown }
+    }
+
+    mutating func noteResponse(of node: ServerAddress, _ statement: NodeStatement?, at now: Instant)
+    {
+        if round?.hanging.remove(node) != nil || round?.responsive.contains(node) == false {
+            round?.responsive.append(node)
+        }
+        if statement == nil {
+            olderNodes.insert(node)
+        } else if !olderNodes.isEmpty {
+            olderNodes.remove(node)
+        }
+        if let statement {
+            learnt.cluster = statement.cluster
+            clock.note(statement.clock, at: now)
+        }
+        let usesLearnt = failover.order.count > learnt.given.count
+        if upSince == nil || usesLearnt && learnt.given.contains(node) { use(node) }
+        state = .up(since: upSince ?? now)
+    }
+
+    private mutating func use(_ node: ServerAddress) {
+        failover.order = [node] + failover.order.filter { $0 != node && learnt.given.contains($0) }
     }
 }

@@ -1,25 +1,31 @@
 internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 struct RememberedList: Sendable {
     var response: AgentResponse
     /// Consul's index, an app's timestamp or Eureka's version; 0 if the list has none.
     var version: Int64
+    var content = NodeStatement.List.Content.filled
     /// When a node last gave this list, or said that it is up to date.
     var confirmed: Instant
 }
 
-/// The last list for each key. The agent never edits a list, and never merges a delta into it.
+/// For each key, the last list that a node has served with a statement. The agent never edits a
+/// list, and never merges a delta into it.
 struct RememberedLists {
     /// What has to be saved of a list. The later case includes the earlier.
     enum Change: Comparable { case age, content }
+
+    typealias ListChange = (key: ListKey, list: RememberedList?, change: Change)
 
     private struct Entry {
         /// Nil while only the key is known, as for a poll that brings no news.
         var list: RememberedList?
         var asked: Instant
         var refreshAt: Instant
-        /// Whether the list is known to have changed; see `ListKey.refresh`.
+        /// Whether the list is known to have changed; see `ForwardedProtocol.refresh`.
         var isOutdated = false
     }
 
@@ -31,56 +37,122 @@ struct RememberedLists {
     private static let refreshesMax = 8
     /// Enough for 2,000 lists. A client that varies a parameter must not flood the nodes.
     private static let refreshesPerSweep = 70
-    /// As long as a node that has started empty waits for the providers.
-    private static let fillingTime = TimeSpan.minute
 
     private var entries: [ListKey: Entry] = [:]
     private var byteCount = 0
     private var dueKeys: [ListKey] = []
     private var refreshCount = 0
-    private var fillingEnds = Instant.longAgo
     var hashSpoiler = HashSpoiler()
-    /// To be taken by whoever saves the lists.
     var changes: [ListKey: Change] = [:]
 
-    subscript(key: ListKey) -> RememberedList? { entries[key]?.list }
+    subscript(key: ListKey) -> RememberedList? {
+        entries[key.forEverybody]?.list ?? entries[key]?.list
+    }
+
+    /// The changes since the last call, each with the list; nil for one that has gone.
+    mutating func takeChanges() -> [ListChange] {
+        exchange(&changes, with: [:]).map { ($0, entries[$0]?.list, $1) }
+    }
+
+    /// Zero for an unknown list.
+    func age(of key: ListKey, at now: Instant) -> TimeSpan { now - (self[key]?.confirmed ?? now) }
 
     mutating func restore(_ list: RememberedList, for key: ListKey, at now: Instant) {
         set(Entry(list: list, asked: list.confirmed, refreshAt: now), for: key)
     }
 
-    // MARK: Clients
-
-    mutating func noteAsked(_ kind: RequestKind, at now: Instant) {
-        for key in kind.keys {
-            if let index = entries.index(forKey: key) {
-                entries.values[index].asked = now
-            } else if key.isPolled || key.isEurekaApps {
-                set(Entry(asked: now, refreshAt: now + Agent.patience, isOutdated: true), for: key)
-            }
+    /// Another token may have other rights. The keys stay, so that the lists are read again.
+    mutating func noteNewToken(at now: Instant) {
+        for (key, entry) in entries {
+            remove(key)
+            set(Entry(asked: entry.asked, refreshAt: now, isOutdated: true), for: key)
         }
     }
 
-    mutating func serve(_ key: ListKey, at now: Instant) -> AgentResponse? {
+    // MARK: Clients
+
+    mutating func noteAsked(_ keys: [ListKey], at now: Instant) {
+        for key in keys + keys.map(\.forEverybody) { entries[key]?.asked = now }
+    }
+
+    mutating func serve(_ key: ListKey, to request: AgentRequest, at now: Instant) -> AgentResponse?
+    {
+        guard var response = self[key]?.response else { return nil }
         if key.isEurekaApps { hashSpoiler.noteRememberedList() }
-        return self[key].map { $0.response.aged(now - $0.confirmed) }
+        response.show(age: age(of: key, at: now))
+        request.api.show(age(of: key, at: now), in: &response)
+        NodeAddresses.replace(in: &response, for: request)
+        return response
+    }
+
+    mutating func take(_ response: inout AgentResponse, to kind: RequestKind, at now: Instant) {
+        take(response, to: kind, asked: now, at: now)
+        if case .delta = kind, response.isSuccess { hashSpoiler.pass(&response, at: now) }
     }
 
     /// A poll without news confirms nothing, because it also says nothing about a denied app.
-    mutating func take(_ response: inout AgentResponse, to kind: RequestKind, at now: Instant) {
-        if response.isDenied { return kind.keys.forEach { remove($0) } }
+    private mutating func take(
+        _ response: AgentResponse, to kind: RequestKind, asked: Instant, at now: Instant
+    ) {
+        let hasLists = response.isSuccess || response.isNotFound
+        guard let statement = response.statement, !response.isDenied else {
+            // After an older node's list, the remembered one would take the machine back.
+            guard hasLists || response.isDenied else { return }
+            return (kind.keys + kind.keys.map(\.forEverybody)).forEach { remove($0) }
+        }
+        guard hasLists || response.code == -304 else { return }
         switch kind {
-        case .list(let key) where response.isSuccess || response.isNotFound:
-            store(response, version: response.version(for: key), for: key, at: now)
-        case .poll(let poll) where response.isSuccess:
-            for (key, list, version) in poll.lists(in: response.body) {
-                store(list, version: version, for: key, at: now)
-            }
-        case .delta(let key) where response.isSuccess:
-            noteDelta(response, of: key, at: now)
-            hashSpoiler.pass(&response, at: now)
+        case .list(let read):
+            let version = statement.lists.first?.version ?? 0
+            let key = enter(read.key, statement, asked: asked, at: now)
+            store(RememberedList(response: response, version: version, confirmed: now), for: key)
+        case .poll(let poll): take(response, statement, to: poll, asked: asked, at: now)
+        case .delta(let all):
+            let key = enter(all, statement, asked: asked, at: now)
+            let isSame = entries[key]?.list?.version == statement.lists.first?.version
+            if isSame { confirm(key, at: now) } else { entries[key]?.isOutdated = true }
         default: break
         }
+    }
+
+    /// Unpacks and scans the body only if it has a list that is new.
+    private mutating func take(
+        _ response: AgentResponse, _ statement: NodeStatement, to poll: Poll, asked: Instant,
+        at now: Instant
+    ) {
+        lazy var data = poll.outline(of: response)
+        for app in poll.apps {
+            guard let key = app.key.map({ enter($0, statement, asked: asked, at: now) }),
+                let stated = statement.lists.first(where: { $0.app.elementsEqual(app.name.utf8) })
+            else { continue }
+            if let old = entries[key]?.list, old.version == stated.version,
+                old.content == stated.content
+            {
+                confirm(key, at: now)
+            } else if let body = stated.content == .missing
+                ? SharedBody("") : data.flatMap({ poll.list(of: app, in: $0) })
+            {
+                let list = RememberedList(
+                    response: AgentResponse(body: body), version: stated.version,
+                    content: stated.content, confirmed: now)
+                store(list, for: key)
+            }
+        }
+    }
+
+    /// Returns the key of the entry for a node's response. An entry that gets no list from the
+    /// response is soon refreshed.
+    private mutating func enter(
+        _ asker: ListKey, _ statement: NodeStatement, asked: Instant, at now: Instant
+    ) -> ListKey {
+        let key = statement.dependsOnCaller ? asker : asker.forEverybody
+        remove(statement.dependsOnCaller ? asker.forEverybody : asker)
+        if let index = entries.index(forKey: key) {
+            entries.values[index].asked = max(asked, entries.values[index].asked)
+        } else {
+            set(Entry(asked: asked, refreshAt: now + Agent.patience, isOutdated: true), for: key)
+        }
+        return key
     }
 
     // MARK: Refreshes
@@ -113,66 +185,51 @@ struct RememberedLists {
     mutating func noteRefreshFailed() { refreshCount -= 1 }
 
     mutating func takeRefresh(
-        _ response: AgentResponse, of key: ListKey, request: AgentRequest, began: Instant,
+        _ response: AgentResponse, of key: ListKey, _ request: AgentRequest, began: Instant,
         at now: Instant
     ) {
         refreshCount -= 1
         // A client's response may have overtaken the refresh.
-        guard entries[key] != nil, self[key]?.confirmed ?? began <= began else { return }
-        if response.isDenied { return remove(key) }
-        var response = response
-        if key.isPolled {
-            if response.code == -304 { return confirm(key, at: now) }
-            if response.code == -404 {
-                return store(AgentResponse(), version: 0, for: key, at: now)
+        guard let entry = entries[key], entry.list?.confirmed ?? began <= began else { return }
+        var kind = request.api.kind(of: request)
+        if response.statement != nil, response.code == -304 { return confirm(key, at: now) }
+        if case .poll(var poll) = kind, let read = poll.apps[0].key {
+            // The list is not in the client's dialect, and only shows that there is a change.
+            if response.isSuccess, read.forEverybody != key.forEverybody {
+                entries[key]?.isOutdated = true
+                entries[key]?.refreshAt = now
+                return
             }
-            guard response.isSuccess, let poll = Poll(request) else { return }
-            if poll.apps[0].key == key { return take(&response, to: .poll(poll), at: now) }
-            entries[key]?.isOutdated = true
-        } else if key.isEurekaApps, request.path.hasSuffix("/delta"), response.isSuccess {
-            noteDelta(response, of: key, at: now)
-        } else {
-            return take(&response, to: .list(key), at: now)
+            poll.apps[0].key = key.with(read.audience)
+            kind = .poll(poll)
         }
-        if entries[key]?.isOutdated == true { entries[key]?.refreshAt = now }
+        take(response, to: kind, asked: entry.asked, at: now)
+        if case .delta = kind, entries[key]?.isOutdated == true { entries[key]?.refreshAt = now }
     }
-
-    mutating func noteOutageEnded(at now: Instant) { fillingEnds = now + Self.fillingTime }
 
     // MARK: Entries
 
-    private mutating func noteDelta(_ delta: AgentResponse, of key: ListKey, at now: Instant) {
-        if self[key]?.version == delta.version(for: key) { return confirm(key, at: now) }
-        entries[key]?.isOutdated = true
-    }
-
     private mutating func confirm(_ key: ListKey, at now: Instant) {
-        guard self[key] != nil else { return }
-        entries[key]?.list?.confirmed = now
-        entries[key]?.isOutdated = false
-        entries[key]?.refreshAt = now + Self.refreshInterval
+        guard let index = entries.index(forKey: key), entries.values[index].list != nil else {
+            return
+        }
+        entries.values[index].list?.confirmed = now
+        entries.values[index].isOutdated = false
+        entries.values[index].refreshAt = now + Self.refreshInterval
         if changes[key] == nil { changes[key] = .age }
     }
 
-    private mutating func store(
-        _ response: AgentResponse, version: Int64, for key: ListKey, at now: Instant
-    ) {
-        let old = entries[key]
-        // A node that has returned empty would wipe the memory just before it fails again.
-        if now < fillingEnds, response.isEmptyList, old?.list?.response.isEmptyList == false {
-            return
-        }
+    private mutating func store(_ list: RememberedList, for key: ListKey) {
         // One huge list would displace all others.
-        guard response.body.count <= Self.bytesMax / 2 else { return remove(key) }
-        let isSame = old?.list.map {
-            $0.version == version && $0.response.body.holdsSame(as: response.body.span)
+        guard let old = entries[key], list.response.body.count <= Self.bytesMax / 2 else {
+            return remove(key)
         }
-
-        changes[key] = isSame == true ? changes[key] ?? .age : .content
-        let list = RememberedList(response: response, version: version, confirmed: now)
-        set(
-            Entry(list: list, asked: old?.asked ?? now, refreshAt: now + Self.refreshInterval),
-            for: key)
+        let isSame =
+            old.list?.version == list.version
+            && old.list?.response.body.hasSamePieces(as: list.response.body) == true
+        changes[key] = isSame ? changes[key] ?? .age : .content
+        let next = list.confirmed + Self.refreshInterval
+        set(Entry(list: list, asked: old.asked, refreshAt: next), for: key)
     }
 
     private mutating func set(_ entry: Entry, for key: ListKey) {
@@ -193,26 +250,5 @@ struct RememberedLists {
 
     private static func size(_ key: ListKey, _ entry: Entry?) -> Int {
         entry.map { key.byteCount + ($0.list?.response.body.count ?? 0) } ?? 0
-    }
-}
-
-extension AgentResponse {
-    /// Too short for an instance in any of the APIs.
-    var isEmptyList: Bool { body.count < 200 }
-
-    func aged(_ age: TimeSpan) -> AgentResponse {
-        var response = self
-        response.headers.append(("Age", "\(max(0, age / TimeSpan.second))"))
-        return response
-    }
-
-    fileprivate func version(for key: ListKey) -> Int64 {
-        if key.isEurekaApps, let start = eurekaValue("versions__delta") {
-            let digits = body[start...].prefix {
-                $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9")
-            }
-            return Int64(String(decoding: digits, as: UTF8.self)) ?? 0
-        }
-        return headers.first { $0.name == "X-Consul-Index" }.flatMap { Int64($0.value) } ?? 0
     }
 }

@@ -1,4 +1,6 @@
 internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Clients look for the nodes in `infra.discovery`, and would go to them directly, without TLS and
@@ -11,10 +13,10 @@ enum NodeAddresses {
     private static let madeUpZone = "unknown"
 
     /// The Go SDK starts only with this list, also on a machine that has never reached a node.
-    static func madeUpApp(for request: AgentRequest) -> [UInt8] {
-        let zone = request.parameter("zone") ?? madeUpZone
+    static func madeUpApp(for request: AgentRequest) -> SharedBody {
+        let zone = request.query["zone"] ?? madeUpZone
         let node = JSONTree.record([
-            "zone": .text(zone), "env": .text(request.parameter("env") ?? ""), "appid": .text(app),
+            "zone": .text(zone), "env": .text(request.query["env"] ?? ""), "appid": .text(app),
             "hostname": .text("forward"), "addrs": .texts(["http://\(request.host)"]),
             "metadata": .object([]), "status": .integer(1),
             "latest_timestamp": .integer(madeUpVersion),
@@ -23,52 +25,49 @@ enum NodeAddresses {
             "instances": .record([zone: .list([node])]),
             "latest_timestamp": .integer(madeUpVersion),
         ])
-        return Array(list.json.utf8)
+        return SharedBody(list.json)
     }
 
     /// Nil for another route, and for `discovery run`, which would register in the made-up zone.
     static func madeUpNodes(for request: AgentRequest) -> AgentResponse? {
-        guard request.route == .nodes, request.header("user-agent") != CommandAgent.name else {
+        guard request.route == .nodes, request.headers["User-Agent"] != CommandAgent.name else {
             return nil
         }
         let node = JSONTree.record([
             "addr": .text(request.host), "status": .integer(0), "zone": .text(madeUpZone),
         ])
-        return AgentResponse.native(0, data: Array(JSONTree.list([node]).json.utf8)).aged(.zero)
+        var response = AgentResponse.native(0, data: [SharedBody(JSONTree.list([node]).json)])
+        response.show(age: .zero)
+        return response
     }
 
-    static func replaced(in body: [UInt8], for request: AgentRequest) -> [UInt8] {
-        let route = request.route
-        // No client looks for nodes in `fetch/all`, and parsing it would keep all others waiting.
-        guard route == .nodes || request.isNative && route != .fetchAll && namesApp(body.span)
-        else { return body }
-        do throws(Rejection) {
-            let tree = try JSONTree.read(body.span, "the response")
-            return Array(replace(in: tree, by: request.host, isList: route == .nodes).json.utf8)
-        } catch {
-            return body
+    /// Only the bytes about the nodes are parsed, because other apps can be large.
+    static func replace(in response: inout AgentResponse, for request: AgentRequest) {
+        guard response.code == 0, let route = request.route, hasNodes(response, to: request) else {
+            return
         }
+        var bytes = response.plainBytes
+        let isMap = route == .polls || route == .fetchs
+        let data = JSONOutline(bytes, depth: isMap ? 2 : 1)["data"]
+        guard let part = isMap ? data?[app] : data else { return }
+        let nodes = replace(in: part.tree, by: request.host, isList: route == .nodes).json
+        let (before, after) = (bytes[..<part.bytes.startIndex], bytes[part.bytes.endIndex...])
+        bytes = []
+        bytes.reserveCapacity(before.count + nodes.utf8.count + after.count)
+        bytes += before
+        bytes += nodes.utf8
+        bytes += after
+        response.replaceBody(by: bytes)
     }
 
-    private static let appBytes = Array(app.utf8)
-    /// By the byte under the name's end: how far the name can move on (Horspool's search).
-    private static let shifts = (0...UInt8.max).map { byte in
-        appBytes.count - 1 - (appBytes.dropLast().lastIndex(of: byte) ?? -1)
-    }
-
-    private static func namesApp(_ text: Span<UInt8>) -> Bool {
-        let (name, shifts) = (appBytes, shifts)
-        var end = name.count
-        while end <= text.count {
-            let last = text[end - 1]
-            if last == name[name.count - 1],
-                text.extracting(end - name.count..<end).holdsSame(as: name.span)
-            {
-                return true
-            }
-            end += shifts[Int(last)]
+    /// No client looks for nodes in `fetch/all`.
+    private static func hasNodes(_ response: AgentResponse, to request: AgentRequest) -> Bool {
+        if request.route == .nodes { return true }
+        if let statement = response.statement, !statement.hasMoreLists {
+            return statement.lists.contains { $0.app.elementsEqual(app.utf8) }
         }
-        return false
+        return request.method == .get
+            && request.query.contains { $0.name == "appid" && $0.value.contains(app) }
     }
 
     /// `isList`: the tree is the response to `/discovery/nodes`.

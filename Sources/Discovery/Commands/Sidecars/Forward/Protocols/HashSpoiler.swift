@@ -23,19 +23,12 @@ struct HashSpoiler {
     /// The time counts from the first delta, because a node refuses deltas after its start.
     mutating func pass(_ delta: inout AgentResponse, at now: Instant) {
         start = min(start, now + Self.delay)
-        guard now >= start, now < start + Self.duration,
-            let position = delta.eurekaValue("apps__hashcode")
-        else { return }
-        delta.body.insert(contentsOf: "STALE_1_".utf8, at: position)
-    }
-}
-
-extension AgentResponse {
-    /// Where the value of one of the first members of Eureka's list begins, in XML or in JSON.
-    func eurekaValue(_ name: String) -> Int? {
-        let start = body.prefix(200)
-        return
-            (start.firstRange(of: "<\(name)>".utf8) ?? start.firstRange(of: "\(name)\":\"".utf8))?
-            .upperBound
+        guard now >= start, now < start + Self.duration else { return }
+        var bytes = delta.plainBytes
+        let name = bytes.firstRange(of: "apps__hashcode".utf8)?.upperBound ?? bytes.count
+        let isXML = bytes[name...].first == UInt8(ascii: ">")
+        guard let gap = bytes[name...].firstRange(of: (isXML ? ">" : #"":""#).utf8) else { return }
+        bytes.insert(contentsOf: "STALE_1_".utf8, at: gap.upperBound)
+        delta.replaceBody(by: bytes)
     }
 }

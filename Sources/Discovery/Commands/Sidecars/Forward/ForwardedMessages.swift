@@ -1,0 +1,66 @@
+internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
+internal import DiscoveryWire
+
+/// All headers are passed on but those that are named here. So a header that a node or a client
+/// learns to read needs no change.
+enum ForwardedHeaders {
+    /// With these a client could pose as a peer, as another address, or as this program.
+    private static let posing: [StaticString] = [
+        "Discovery-Node", "Discovery-Cluster", "Discovery-Exchange", "Discovery-Capabilities",
+        "Discovery-Settings", "X-Forwarded-For", "X-Real-IP", "Forwarded", NodeStatement.header,
+        NodeStatement.ageHeader, NodeStatement.deadlineHeader,
+    ]
+    private static let ofAnyRequest = posing + ["Host", "Expect", "Accept-Encoding"]
+    private static let ofRequestWithToken = ofAnyRequest + ["Discovery-Token", "X-Consul-Token"]
+    /// The loop writes these for the body that the client gets.
+    static let ofReply = posing + ["Content-Encoding", "Vary", "Date"]
+
+    /// `hasToken`: the forwarder sends its own token in the place of the client's.
+    static func ofRequest(hasToken: Bool) -> [StaticString] {
+        hasToken ? ofRequestWithToken : ofAnyRequest
+    }
+}
+
+extension AgentRequest {
+    /// `namesClient`: whether other machines reach the listener.
+    init(_ request: borrowing Request, hasToken: Bool, namesClient: Bool) {
+        var headers = request.allHeaders
+        let host = headers["Host"] ?? ""
+        headers.removeForNextHop(ForwardedHeaders.ofRequest(hasToken: hasToken))
+        // A client on loopback is this machine, whose address the node sees anyway.
+        if namesClient, IPAddress(request.remoteAddress)?.isLoopback == false {
+            headers["X-Forwarded-For"] = request.remoteAddress
+        }
+        let target = request.withTarget { path, query in
+            var bytes = path.copied
+            if !query.isEmpty { bytes += [UInt8(ascii: "?")] + query.copied }
+            // A call must have no control bytes.
+            bytes.removeAll { $0 < 0x20 || $0 == 0x7F }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        // The loop leaves out the body of a response to HEAD.
+        let method = request.method == .head ? .get : request.method
+        self.init(method, target, headers: headers, body: request.withBody { $0.copied })
+        // In Consul's API a token in the query would win over this program's.
+        if hasToken, api is ConsulForwarding, query["token"] != nil {
+            self = setting("token", to: nil)
+        }
+        // Lists travel packed, also if the client gets them plain.
+        if method == .get, request.acceptsGzip || (api as? EurekaForwarding)?.isDelta != true {
+            self.headers["Accept-Encoding"] = "gzip"
+        }
+        self.host = host
+    }
+}
+
+extension AgentResponse {
+    init(_ reply: CallReply, in memory: MemoryBudget) {
+        self.init(
+            status: reply.status > 599 ? 502 : reply.status, headers: reply.allHeaders,
+            body: SharedBody(taking: reply.body, in: memory), isPacked: reply.isGzipped)
+        statement = headers[NodeStatement.header].map(NodeStatement.init(text:))
+        headers.removeForNextHop(ForwardedHeaders.ofReply)
+    }
+}

@@ -1,0 +1,91 @@
+internal import DiscoveryCore
+internal import DiscoveryWire
+
+/// What a node says about a response, so that `discovery forward` need not guess it from the body.
+/// A request that has the header, with any value, gets it back in every response, errors too:
+/// `env=prod&name=shop&zone=sh001&clock=1799164815000&list=1799164814489782635:pay&missing=0:cart`.
+package struct NodeStatement: Sendable {
+    package struct List: Sendable {
+        package enum Content: String, Sendable {
+            case filled = "list"
+            case empty
+            /// The node has no such app, or the caller may not read it.
+            case missing
+        }
+
+        /// Empty unless the response is one of the native API.
+        package let app: ArraySlice<UInt8>
+        /// An app's timestamp, Consul's index or Eureka's version.
+        package let version: Int64
+        package let content: Content
+
+        package init(app: ArraySlice<UInt8> = [], version: Int64, _ content: Content) {
+            (self.app, self.version, self.content) = (app, version, content)
+        }
+    }
+
+    package static let header: StaticString = "Discovery-Statement"
+    /// For how many milliseconds `forward` has kept a write.
+    package static let ageHeader: StaticString = "Discovery-Age"
+    /// The `clock` after which a node refuses a write. A proxy may still deliver a write that
+    /// `forward` has given up, and that would undo later ones.
+    package static let deadlineHeader: StaticString = "Discovery-Deadline"
+    /// nginx refuses a response whose headers have more than 4 KB.
+    private static let bytesMax = 2_500
+
+    package let cluster: ClusterIdentity
+    package let zone: String
+    /// The node's time in milliseconds since 1970.
+    package var clock: Int64 = 0
+    /// Whether the node waits with an old store, and so is as good as down.
+    package var isWaiting = false
+    /// Whether another client behind the same proxy could get another response.
+    package var dependsOnCaller = false
+    /// The whole lists in the response. A delta of the native API is none.
+    package var lists: [List] = []
+    /// Whether further lists have not fitted into the header.
+    package private(set) var hasMoreLists = false
+
+    package init(_ cluster: ClusterIdentity, zone: String) {
+        (self.cluster, self.zone) = (cluster, zone)
+    }
+
+    /// Skips what a later release has added.
+    package init(text: String) {
+        var (env, name, zone) = ("", "", "")
+        for (key, value) in QueryText.pairs(text.utf8.span) {
+            switch key {
+            case "env": env = value
+            case "name": name = value
+            case "zone": zone = value
+            case "clock": clock = Int64(value) ?? 0
+            case "waiting": isWaiting = true
+            case "caller": dependsOnCaller = true
+            case "more": hasMoreLists = true
+            default:
+                let parts = Array(value.utf8).split(
+                    separator: UInt8(ascii: ":"), maxSplits: 1, omittingEmptySubsequences: false)
+                guard let content = List.Content(rawValue: key), parts.count == 2,
+                    let version = Int64(String(decoding: parts[0], as: UTF8.self))
+                else { continue }
+                lists.append(List(app: parts[1], version: version, content))
+            }
+        }
+        (cluster, self.zone) = (ClusterIdentity(env: env, name: name), zone)
+    }
+
+    package var text: String {
+        var text = cluster.value + "&zone=" + Self.escaped(zone.utf8) + "&clock=\(clock)"
+        if isWaiting { text += "&waiting" }
+        if dependsOnCaller { text += "&caller" }
+        for list in lists {
+            if text.utf8.count > Self.bytesMax { return text + "&more" }
+            text += "&\(list.content.rawValue)=\(list.version):\(Self.escaped(list.app))"
+        }
+        return text
+    }
+
+    private static func escaped(_ name: some Collection<UInt8>) -> String {
+        Percent.encoded(name) { !HostName.isNameByte($0) }
+    }
+}
