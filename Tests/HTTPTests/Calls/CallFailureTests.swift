@@ -45,15 +45,22 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         first.close()
     }
 
-    @Test func `a call that times out resets its connection`() throws {
+    @Test(arguments: [false, true])
+    func `a call that is given up resets its connection`(isCancelled: Bool) throws {
         let (listener, port) = try LoopbackSocket.listen(backlog: 1)
         defer { close(listener) }
         let server = try TestServer()
-        server.call(
-            TestCall(
-                id: 1, host: "127.0.0.1", port: port, method: .get, target: "/",
-                timeoutMilliseconds: 500, replyBytesMax: 10))
-        #expect(server.events.next() == .failed(1, .timedOut))
+        let request = TestCall(
+            id: 1, host: "127.0.0.1", port: port, method: .get, target: "/",
+            timeoutMilliseconds: isCancelled ? 60_000 : 500, replyBytesMax: 10
+        ).request
+        let events = server.events
+        server.group.handles[0].perform { loop in
+            let call = loop.call(request) { events.add(Event(1, $0)) }
+            guard isCancelled else { return }
+            loop.at(loop.monotonicNanoseconds + 200_000_000) { call.cancel() }
+        }
+        if !isCancelled { #expect(events.next() == .failed(1, .timedOut)) }
         let accepted = LoopbackSocket.accept(listener)
         defer { close(accepted) }
         var (buffer, count) = ([UInt8](repeating: 0, count: 4_096), 1)

@@ -1,4 +1,5 @@
 """Programs behind `discovery forward` while no node responds."""
+import contextlib
 import json
 import re
 import signal
@@ -72,7 +73,7 @@ class Site:
             self.process.send_signal(signal.SIGCONT)
         else:
             self.start_node()
-        eventually(lambda: "after an outage" in self.log.read_text())
+        eventually(lambda: "no node" not in self.log.read_text().rpartition("after an outage")[2])
 
     def add(self, name):
         return send(self.agent, "PUT", REGISTER, {"Name": name, "Port": 80}).status
@@ -170,7 +171,7 @@ def test_run_and_watch_start_but_other_commands_cannot_tell(site, stop, dev_env)
 def test_a_recorded_client_gets_what_it_got_from_a_node(site, api, client):
     """Except for what the guide leaves out, such as deltas and status overrides."""
     left_out = re.compile(
-        r"/delta|/status\?|/status$|/metadata|/instances/|maintenance|/check/(fail|warn|update)"
+        r"/delta|/status\?|/status$|/metadata|/instances/|maintenance"
         r"|/v1/agent/(services|checks|members|host|health|service/(?!(de)?register))"
         r"|/v1/catalog/(de)?register|/actuator")
     requests = {}
@@ -205,12 +206,64 @@ def test_a_refresh_is_no_consumer_even_in_the_dialect_of_a_client(site):
     eventually(lambda: "program" in get(consumers))
 
 
-def test_a_stop_without_a_folder_names_each_lost_write(site):
-    site.start_agent()
+def test_the_default_folder_keeps_writes_over_a_stop_that_names_them(site):
+    home = ["env", "-u", "STATE_DIRECTORY", f"XDG_STATE_HOME={site.folder}/home"]
+    site.start_agent(before=home)
     site.down()
     assert [site.add("a"), site.add("b")] == [200, 200]
     site.stop_agent(signal.SIGTERM)
-    assert re.findall(r"registration of (\w) is dropped", site.log.read_text()) == ["a", "b"]
+    assert re.findall(r"registration of (\w) waits", site.log.read_text()) == ["a", "b"]
+    folder = site.folder / "home/discovery" / f"forward-{site.agent.replace(':', '_')}"
+    assert len(list(folder.iterdir())) == 2
+    site.start_node()
+    site.start_agent(before=home)
+    eventually(lambda: site.services() == {"a", "b"})
+
+
+def test_readers_of_one_list_share_its_memory(site):
+    for number in range(600):
+        service = {"Name": "big", "ID": f"i{number}", "Meta": {"k": "a" * 500}, "Tags": ["b" * 999]}
+        assert send(site.node, "PUT", REGISTER, service).status == 200
+    site.start_agent()
+
+    def peak():
+        return int(re.search(r"VmHWM:\s*(\d+)", open(f"/proc/{site.forward.pid}/status").read())[1])
+
+    size = len(get(f"http://{site.agent}/v1/health/service/big"))
+    before = peak()
+    with contextlib.ExitStack() as stack:
+        links = [stack.enter_context(socket.socket()) for _ in range(200)]
+        for link in links:
+            link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            link.connect(("127.0.0.1", int(site.agent.split(":")[1])))
+            link.sendall(b"GET /v1/health/service/big HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        assert {link.recv(12) for link in links} == {b"HTTP/1.1 200"}
+        # Each socket may keep a copy of the first 128 KiB.
+        assert (peak() - before) * 1024 < len(links) * size / 4
+
+
+def test_watch_run_and_forward_go_on_with_a_node_that_they_have_learnt(site, dev_env):
+    other, port = f"127.0.0.1:{free_port()}", free_port()
+    (site.folder / "other").mkdir()
+    settings = f'nodes = ["{site.node}"]\nenv.host = "other"\n' + SETTINGS
+    first = site.process
+    start_node(site.programs, site.folder / "other", settings, other)
+    eventually(lambda: len(instances(site.node, "infra.discovery", "dev")) == 2)
+    site.start_agent()
+    watch = site.programs.start(
+        DISCOVERY, "watch", "pay", "--server", site.node, stdout=subprocess.PIPE, text=True)
+    run = site.programs.start(
+        DISCOVERY, "run", "job", "one", "--server", site.node, "--addr", f"http://127.0.0.1:{port}",
+        "--", sys.executable, "-m", "http.server", port, "--bind", "127.0.0.1")
+    assert "p1" in watch.stdout.readline()
+    eventually(lambda: instances(other, "job", "dev"))
+    first.kill()
+    register(other, "pay", "p2", start_backend("p2"), "dev", "sh001")
+    assert "p2" in watch.stdout.readline()
+    eventually(lambda: "p2" in get(f"http://{site.agent}{PAY}"))
+    run.terminate()
+    eventually(lambda: "one" not in get(
+        f"http://{other}/discovery/fetch?env=dev&appid=job&status=3"))
 
 
 def test_a_kill_at_any_moment_loses_no_acknowledged_write(site):
@@ -240,8 +293,10 @@ def test_a_kill_at_any_moment_loses_no_acknowledged_write(site):
     assert acknowledged
 
 
-def test_lists_survive_a_restart_unless_they_are_damaged_or_of_another_cluster(site):
-    site.start_agent("--state", site.state, before=["env", "DISCOVERY_TOKEN=own-secret"])
+@pytest.mark.parametrize("host, token", [("localhost", "own-secret"), ("127.0.0.1", "narrower")])
+def test_lists_survive_a_restart_unless_they_are_damaged_or_foreign(site, host, token):
+    own_token = ["env", "DISCOVERY_TOKEN=own-secret"]
+    site.start_agent("--state", site.state, before=own_token)
     before = send(site.agent, "GET", PAY)
     assert send(site.agent, "GET", "/v1/catalog/services").status == 200
     site.down()
@@ -253,12 +308,13 @@ def test_lists_survive_a_restart_unless_they_are_damaged_or_of_another_cluster(s
     for file in files:
         if b"catalog" in file.read_bytes() or b'"Name": "a"' in file.read_bytes():
             file.write_bytes(file.read_bytes()[:-1])
-    site.start_agent("--state", site.state)
+    site.start_agent("--state", site.state, before=own_token)
     assert site.log.read_text().count("is unreadable") == 2
     assert send(site.agent, "GET", PAY) == before
     assert send(site.agent, "GET", "/v1/catalog/services").status == 503
     site.stop_agent(signal.SIGKILL)
-    site.start_agent("--state", site.state, server=site.node.replace("127.0.0.1", "localhost"))
+    site.start_agent("--state", site.state, before=["env", f"DISCOVERY_TOKEN={token}"],
+                     server=site.node.replace("127.0.0.1", host))
     assert send(site.agent, "GET", PAY).status == 503
     site.up()
     eventually(lambda: site.services() == {"b"})
@@ -279,4 +335,6 @@ def test_a_full_disk_refuses_writes_and_still_serves_lists(site):
 def test_a_folder_that_cannot_be_used_does_not_stop_the_start(site):
     site.state.write_text("a file")
     site.start_agent("--state", site.state)
-    assert "kept only in memory" in site.log.read_text() and site.add("a") == 200
+    assert "cannot be used" in site.log.read_text() and site.add("a") == 200
+    site.down()
+    assert site.add("b") == 503

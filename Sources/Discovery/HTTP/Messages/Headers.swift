@@ -2,6 +2,22 @@
 package struct Headers: Sendable, ExpressibleByDictionaryLiteral {
     package typealias Field = (name: String, value: String)
 
+    /// The names that a proxy does not pass on. They include those that describe one connection, or
+    /// the framing on it (RFC 9110, 7.6.1).
+    package struct Withheld: Sendable {
+        /// By their length, modulo the count.
+        fileprivate var names = [[StaticString]](repeating: [], count: 32)
+
+        package init(_ others: [StaticString]) {
+            let hopByHop: [StaticString] = [
+                "Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "TE",
+                "Proxy-Connection", "Trailer", "Transfer-Encoding", "Upgrade", "HTTP2-Settings",
+                "Content-Length",
+            ]
+            for name in hopByHop + others { names[name.utf8CodeUnitCount % 32].append(name) }
+        }
+    }
+
     package private(set) var fields: [Field]
 
     package init(_ fields: [Field]) { self.fields = fields }
@@ -17,23 +33,15 @@ package struct Headers: Sendable, ExpressibleByDictionaryLiteral {
         }
     }
 
-    /// Also removes the headers that describe one connection, or the framing on it (RFC 9110,
-    /// 7.6.1). A proxy passes the rest on.
-    package mutating func removeForNextHop(_ names: [StaticString]) {
+    /// Also removes the headers that `Connection` names.
+    package mutating func remove(_ withheld: Withheld) {
         let options = fields.filter { Self.isSame($0.name, as: "Connection") }
             .flatMap { $0.value.utf8.split { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: " ") } }
-        fields.removeAll { field in
-            let name = field.name.utf8
-            return Self.hopByHop.contains { Self.isSame(field.name, as: $0) }
-                || names.contains { Self.isSame(field.name, as: $0) }
-                || options.contains { $0.elementsEqual(name) { $0 | 0x20 == $1 | 0x20 } }
+        fields.removeAll { name, _ in
+            withheld.names[name.utf8.count % 32].contains { Self.isSame(name, as: $0) }
+                || options.contains { $0.elementsEqual(name.utf8) { $0 | 0x20 == $1 | 0x20 } }
         }
     }
-
-    private static let hopByHop: [StaticString] = [
-        "Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection",
-        "TE", "Trailer", "Transfer-Encoding", "Upgrade", "HTTP2-Settings", "Content-Length",
-    ]
 
     @inline(__always)
     private static func isSame(_ name: String, as other: StaticString) -> Bool {

@@ -172,6 +172,14 @@ struct AgentReadTests {
         #expect(world.calls.values.map(\.node) == [1])
     }
 
+    @Test func `a read that hangs although probes get through gets the remembered list`() {
+        world.get(pay)
+        world.registry = { _ in nil }
+        let (known, unseen) = (world.get(pay), world.get(pay + "/unseen"))
+        world.wait(seconds: 4)
+        #expect(known.response?.index == 10 && unseen.response == nil && world.log.isEmpty)
+    }
+
     @Test func `the oldest lists make room`() {
         world.registry = { _ in .consul(index: 10, String(repeating: "x", count: 1 << 20)) }
         for number in 0..<70 {

@@ -132,10 +132,10 @@ final class AgentWorld {
         var living: [Int] = []
         for action in step.actions {
             switch action {
-            case .call(let id, let request, let address, let timeout, let sendsToken):
-                let node = Self.addresses.firstIndex(of: address) ?? 0
-                (calls[id], timeouts[id]) = ((request, node, now), timeout)
-                if sendsToken { trusted.insert(node) }
+            case .call(let id, let request, let attempt):
+                let node = Self.addresses.firstIndex(of: attempt.node) ?? 0
+                (calls[id], timeouts[id]) = ((request, node, now), attempt.stall ?? attempt.timeout)
+                if attempt.sendsToken { trusted.insert(node) }
             case .cancel(let id): abandon(id)
             case .respond(let id, let response):
                 waiting.removeValue(forKey: id)?.response = response
@@ -190,8 +190,8 @@ final class AgentWorld {
         case .up where isLate(request, at: node): response = refusal
         case .up, .slow, .older:
             response = registry(request)
-            if response == nil { return false }
-            served.append(request)
+            if response == nil, now - sent < timeouts[id] ?? .zero { return false }
+            if response != nil { served.append(request) }
         }
         let statement = statement(of: node, lists: response?.statement?.lists ?? [])
         response?.statement = statement

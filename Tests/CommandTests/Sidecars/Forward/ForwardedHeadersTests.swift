@@ -11,7 +11,7 @@ struct ForwardedHeadersTests {
             "Transfer-Encoding", "User-Agent", "X-New", "X-Consul-Token", "Discovery-Age",
         ]
         var headers = Headers(names.map { ($0, "1") } + [("Connection", "close, x-hop")])
-        headers.removeForNextHop(ForwardedHeaders.ofRequest(hasToken: hasToken))
+        headers.remove(hasToken ? ForwardedHeaders.ofRequestWithToken : ForwardedHeaders.ofRequest)
         let passed = headers.fields.map(\.name)
         #expect(passed == ["User-Agent", "X-New"] + (hasToken ? [] : ["X-Consul-Token"]))
     }

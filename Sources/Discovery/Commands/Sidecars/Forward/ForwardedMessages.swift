@@ -12,15 +12,14 @@ enum ForwardedHeaders {
         "Discovery-Settings", "X-Forwarded-For", "X-Real-IP", "Forwarded", NodeStatement.header,
         NodeStatement.ageHeader, NodeStatement.deadlineHeader,
     ]
-    private static let ofAnyRequest = posing + ["Host", "Expect", "Accept-Encoding"]
-    private static let ofRequestWithToken = ofAnyRequest + ["Discovery-Token", "X-Consul-Token"]
-    /// The loop writes these for the body that the client gets.
-    static let ofReply = posing + ["Content-Encoding", "Vary", "Date"]
+    private static let ofClient = posing + ["Host", "Expect", "Accept-Encoding"]
 
-    /// `hasToken`: the forwarder sends its own token in the place of the client's.
-    static func ofRequest(hasToken: Bool) -> [StaticString] {
-        hasToken ? ofRequestWithToken : ofAnyRequest
-    }
+    static let ofRequest = Headers.Withheld(ofClient)
+    /// The forwarder sends its own token in the place of the client's.
+    static let ofRequestWithToken = Headers.Withheld(
+        ofClient + ["Discovery-Token", "X-Consul-Token"])
+    /// The loop writes these for the body that the client gets.
+    static let ofReply = Headers.Withheld(posing + ["Content-Encoding", "Vary", "Date"])
 }
 
 extension AgentRequest {
@@ -28,7 +27,7 @@ extension AgentRequest {
     init(_ request: borrowing Request, hasToken: Bool, namesClient: Bool) {
         var headers = request.allHeaders
         let host = headers["Host"] ?? ""
-        headers.removeForNextHop(ForwardedHeaders.ofRequest(hasToken: hasToken))
+        headers.remove(hasToken ? ForwardedHeaders.ofRequestWithToken : ForwardedHeaders.ofRequest)
         // A client on loopback is this machine, whose address the node sees anyway.
         if namesClient, IPAddress(request.remoteAddress)?.isLoopback == false {
             headers["X-Forwarded-For"] = request.remoteAddress
@@ -61,6 +60,6 @@ extension AgentResponse {
             status: reply.status > 599 ? 502 : reply.status, headers: reply.allHeaders,
             body: SharedBody(taking: reply.body, in: memory), isPacked: reply.isGzipped)
         statement = headers[NodeStatement.header].map(NodeStatement.init(text:))
-        headers.removeForNextHop(ForwardedHeaders.ofReply)
+        headers.remove(ForwardedHeaders.ofReply)
     }
 }

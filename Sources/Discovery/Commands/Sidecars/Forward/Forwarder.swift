@@ -31,6 +31,7 @@ final class Forwarder: LoopDelegate {
     /// Changed lists are saved each second, but large ones that keep changing spare the disk.
     private static let (savedBytesPerSecond, savePauseSecondsMax) = (256 << 10, 5)
 
+    private static let statementRequest = [(name: "\(NodeStatement.header)", value: "1")]
     private static let wrongMethod = ReplyHead(
         status: 405, reason: "Method Not Allowed", contentType: "text/plain",
         headers: [(name: "Allow", value: "GET, HEAD, POST, PUT, DELETE")])
@@ -124,8 +125,7 @@ final class Forwarder: LoopDelegate {
         lazy var ownAddresses = Machine.current().addresses
         for action in step.actions {
             switch action {
-            case .call(let id, let request, let node, let timeout, let sendsToken):
-                call(id, request, at: node, timeout: timeout, sendsToken: sendsToken)
+            case .call(let id, let request, let attempt): call(id, request, attempt)
             case .cancel(let id): calls.removeValue(forKey: id)?.cancel()
             case .respond(let id, let response): respond(id, response)
             case .probePort(let due):
@@ -157,21 +157,20 @@ final class Forwarder: LoopDelegate {
             client.ticket, response.isPacked && !unpacks ? ReplyHead(gzipped: head) : head, body)
     }
 
-    private func call(
-        _ id: Int, _ request: AgentRequest, at node: ServerAddress, timeout: TimeSpan,
-        sendsToken: Bool
-    ) {
+    private func call(_ id: Int, _ request: AgentRequest, _ attempt: AgentStep.Attempt) {
+        let node = attempt.node
         let isGiven = agent.nodes.learnt.given.contains(node)
         var call = OutgoingCall(
             request.method, node.path + request.target,
             at: CallAddress(node, present.authorities, aliases: isGiven ? [] : names),
-            timeoutMilliseconds: Int(timeout / TimeSpan.millisecond),
+            timeoutMilliseconds: Int(attempt.timeout / TimeSpan.millisecond),
             replyBytesMax: AgentResponse.bytesMax)
-        call.headers = request.headers.fields + [(NodeStatement.header.description, "1")]
-        if sendsToken, !present.token.isEmpty {
+        call.headers = request.headers.fields + Self.statementRequest
+        if attempt.sendsToken, !present.token.isEmpty {
             call.headers.append(("Discovery-Token", present.token))
         }
         call.body = request.body
+        call.stallMilliseconds = attempt.stall.map { Int($0 / TimeSpan.millisecond) }
         calls[id] = loop.call(call) { [self] in take($0, of: id, at: node) }
     }
 

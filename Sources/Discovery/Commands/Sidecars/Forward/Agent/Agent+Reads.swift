@@ -58,6 +58,13 @@ extension Agent {
         }
     }
 
+    /// Whether the call is a plain read that the agent could serve. It does so if the call hangs
+    /// although probes get through, as on a link that flaps or behind a load balancer.
+    func isRemembered(_ call: Call) -> Bool {
+        guard case .client(.list(let read)) = call.purpose, call.hold == nil else { return false }
+        return read.ageLimit == .max && lists[read.key] != nil
+    }
+
     /// Spring takes no index from the 404 of a key, so that is held and given whatever the index.
     private mutating func responseAtDeadline(
         to request: AgentRequest, _ kind: RequestKind, at now: Instant

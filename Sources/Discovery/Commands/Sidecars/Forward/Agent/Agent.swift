@@ -123,8 +123,10 @@ struct Agent {
             if case .heartbeat(let instance) = kind, response.isNotFound, response.source == .node {
                 leases[instance] = nil
             }
-            lists.take(&response, to: kind, at: step.now)
-            NodeAddresses.replace(in: &response, for: call.request)
+            if call.request.method == .get {
+                lists.take(&response, to: kind, at: step.now)
+                NodeAddresses.replace(in: &response, for: call.request)
+            }
             step.respond(id, response)
         case .write: finishWrite(id, response, in: &step)
         case .refresh(let key):
@@ -202,11 +204,10 @@ struct Agent {
             probe.tried = [node]
             calls[id] = probe
             // A learnt address may have passed to a stranger.
-            let isTrusted = nodes.failover.order.contains(node)
-            step.actions.append(
-                .call(
-                    id, request, at: node, timeout: Reachability.probeTimeout, sendsToken: isTrusted
-                ))
+            let attempt = AgentStep.Attempt(
+                node: node, timeout: Reachability.probeTimeout,
+                sendsToken: nodes.failover.order.contains(node))
+            step.actions.append(.call(id, request, attempt))
         }
         if !writes.all.isEmpty { deliverWrites(in: &step) }
         while !nodes.isOutage, let (key, request) = lists.nextRefresh(at: step.now) {
@@ -228,21 +229,23 @@ struct Agent {
                 request = request.api.shortened(request, to: max(1, rest))
             }
         }
-        var timeout = request.timeout
+        var attempt = AgentStep.Attempt(node: call.node, timeout: request.timeout)
+        if isRemembered(call) { attempt.stall = nodes.hangTime + 2 * Self.holdGrace }
         if case .write = call.purpose {
             // The write is given up only after its deadline.
             call.deadline = nodes.clock.milliseconds(at: step.now + nodes.hangTime)
             request.headers[NodeStatement.deadlineHeader] = call.deadline.map { "\($0)" }
-            timeout = nodes.hangTime + Self.holdGrace
+            attempt.timeout = nodes.hangTime + Self.holdGrace
         }
         calls[id] = call
-        step.actions.append(.call(id, request, at: call.node, timeout: timeout))
+        step.actions.append(.call(id, request, attempt))
     }
 
     private mutating func sendToNext(
         _ id: Int, _ call: Call, after failure: String, in step: inout AgentStep
     ) {
-        if !nodes.areHanging, nodes.next(after: call.tried) != nil {
+        let hasTime = !isRemembered(call) || step.now - call.began < nodes.hangTime
+        if hasTime, !nodes.areHanging, nodes.next(after: call.tried) != nil {
             return send(id, call, in: &step)
         }
         if call.refusal?.source != .node { nodes.noteNoNodeResponded() }

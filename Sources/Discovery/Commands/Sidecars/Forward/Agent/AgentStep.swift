@@ -3,8 +3,16 @@ internal import DiscoveryShared
 
 /// The time of one input of the `Agent`, and what has to be done because of it.
 struct AgentStep {
+    struct Attempt {
+        let node: ServerAddress
+        var timeout: TimeSpan
+        /// How long no byte may get through; nil: until the time-out.
+        var stall: TimeSpan?
+        var sendsToken = true
+    }
+
     enum Action {
-        case call(Int, AgentRequest, at: ServerAddress, timeout: TimeSpan, sendsToken: Bool = true)
+        case call(Int, AgentRequest, Attempt)
         /// The request must never arrive afterwards.
         case cancel(Int)
         case respond(Int, AgentResponse)

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryWire
+internal import Synchronization
 
 /// The API of bilibili/discovery. The nodes' own reader parses its requests, so their limits hold
 /// here too. A request beyond them is only passed on.
@@ -12,6 +13,8 @@ struct NativeForwarding: ForwardedProtocol {
     let route: Route?
 
     private static let routes = Dictionary(Route.allCases.map { ($0.path, $0) }) { $1 }
+    /// Only its buffers outlast a request. A new reader would cost more than the reading.
+    private static let reader = Mutex(RequestReader())
     private static let usualLease = NodeSettings().lease
 
     init(path: String) { route = Self.routes[path] }
@@ -23,13 +26,14 @@ struct NativeForwarding: ForwardedProtocol {
         case .poll, .polls, .renew, .register, .cancel, .set, .edit: break
         default: return .other
         }
-        var reader = RequestReader()
         var batch = Batch()
         let type = request.headers["Content-Type"] ?? ""
         do throws(Rejection) {
-            let (operation, _) = try reader.read(
-                route: route, query: request.encodedQuery.utf8.span, body: request.body.span,
-                contentType: type.utf8.span, holdHeader: nil, into: &batch)
+            let (operation, _) = try Self.reader.withLock { reader throws(Rejection) in
+                try reader.read(
+                    route: route, query: request.encodedQuery.utf8.span, body: request.body.span,
+                    contentType: type.utf8.span, holdHeader: nil, into: &batch)
+            }
             return Self.kind(of: operation, in: batch, request)
         } catch {
             return .other

@@ -66,8 +66,7 @@ enum NodeAddresses {
         if let statement = response.statement, !statement.hasMoreLists {
             return statement.lists.contains { $0.app.elementsEqual(app.utf8) }
         }
-        return request.method == .get
-            && request.query.contains { $0.name == "appid" && $0.value.contains(app) }
+        return request.query.contains { $0.name == "appid" && $0.value.contains(app) }
     }
 
     /// `isList`: the tree is the response to `/discovery/nodes`.
