@@ -153,10 +153,10 @@ struct Fleet {
     }
 
     /// A poll of one app: with `since` 0 it has news, with the current timestamp it hangs.
-    func polls(since timestamp: Int) -> RequestTemplate {
+    func polls(since timestamp: Int, gzip: Bool? = nil) -> RequestTemplate {
         SDK.get(
             "/discovery/polls?appid=\(appid)&env=dev&hostname=watcher-{N}"
-                + "&latest_timestamp=\(timestamp)", gzip: perApp <= 20)
+                + "&latest_timestamp=\(timestamp)", gzip: gzip ?? (perApp <= 20))
     }
 
     private var identity: String {

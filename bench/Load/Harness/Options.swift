@@ -85,7 +85,7 @@ struct Options {
           queue      the share of the serial queue in a renewal and a wake-up
           soak       three nodes in production for half an hour; not part of all
           store      what it costs to keep the registry on disk
-          forward    the rates of `forward` against those of --other, and the cost of its lists
+          forward    `forward` against nginx and --other PATH, and the cost of its lists
           rights     what it costs to enforce rights
           tls        memory of polls over TLS; renewals while all their clients reconnect
           greedy     renewals while another client attacks the node in all known ways

@@ -230,6 +230,25 @@ struct Launcher {
         guard !text.contains("'"), !text.contains("$"), !text.contains("\\") else {
             throw BenchError("nginx would not send this body as it is")
         }
+        return try nginx(location: "return 200 '\(text)';")
+    }
+
+    /// nginx as a proxy that keeps a connection to `node` for each connection of the generator.
+    func nginx(proxying node: Server) throws -> Server {
+        try nginx(
+            location: """
+                proxy_pass http://node; proxy_http_version 1.1; proxy_set_header Connection "";
+                proxy_max_temp_file_size 0;
+                """,
+            upstream: """
+                upstream node {
+                    server 127.0.0.1:\(node.port);
+                    keepalive \(options.connections); keepalive_requests 1000000000;
+                }
+                """)
+    }
+
+    private func nginx(location: String, upstream: String = "") throws -> Server {
         let port = try Connections.freePort()
         let identity = try TemporaryFile()
         // Requests have small bodies, so nginx writes nothing there.
@@ -245,9 +264,10 @@ struct Launcher {
                     \(settings.joined(separator: " "))
                     access_log off; keepalive_requests 1000000000;
                     default_type "application/json; charset=utf-8";
+                    \(upstream)
                     server {
                         listen 127.0.0.1:\(port) backlog=4096;
-                        location / { return 200 '\(text)'; }
+                        location / { \(location) }
                     }
                 }
 

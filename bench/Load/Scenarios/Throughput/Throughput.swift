@@ -17,12 +17,12 @@ extension Bench {
         return try rows + selected("renew, against nginx `return 200`", compareWithNginx)
     }
 
+    static func withoutNginx(_ what: String) -> Row {
+        Row(what: what, reach: "-", measured: "nginx is not installed", verdict: .notMeasured)
+    }
+
     private func compareWithNginx(_ what: String) throws -> Row {
-        guard Launcher.hasNginx else {
-            return Row(
-                what: what, reach: "-", measured: "nginx is not installed",
-                verdict: .notMeasured)
-        }
+        guard Launcher.hasNginx else { return Self.withoutNginx(what) }
         let comparison = try compare(
             Self.usual.renew, count: options.instances, with: launcher.nginx)
         return options.engine == .direct
