@@ -18,7 +18,7 @@ version=$("$root/usr/bin/discovery" --version | cut -d' ' -f2)
 maintainer="${DEBFULLNAME:-The Discovery authors} <${DEBEMAIL:-root@localhost}>"
 gzip -9n "$root/usr/share/man/man1/discovery.1"
 
-install -D -m 0644 -t "$root/lib/systemd/system" config/debian/discovery{,-forward}.service
+install -D -m 0644 -t "$root/lib/systemd/system" config/debian/*.service
 install -D -m 0644 config/debian/discovery.toml "$root/etc/discovery/discovery.toml"
 install -D -m 0644 config/discovery.toml "$root/usr/share/doc/discovery/discovery.toml"
 install -D -m 0644 LICENSE "$root/usr/share/doc/discovery/copyright"
