@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the Debian package, and installs and starts it in a bare Debian. Does the same with the
-# tarball. Then follows the production guide on three machines with systemd. Needs root.
+# tarball. Then follows the production guide on three machines with systemd, and boots and shuts
+# down machines with `forward`. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 for tool in debootstrap lintian systemd-nspawn; do
@@ -48,7 +49,10 @@ rm "$root/usr/local/bin/discovery"
 echo "tarball: runs with the package's libraries"
 
 chroot "$root" apt-get install -y --no-install-recommends \
-    curl dbus openssh-server openssl sudo systemd >/dev/null
+    curl dbus ifupdown network-manager openssh-server openssl sudo systemd >/dev/null
+# A test enables the network manager that it needs.
+chroot "$root" systemctl --quiet disable networking NetworkManager
+chroot "$root" systemd-analyze verify /lib/systemd/system/discovery-forward-network.service
 for unit in /lib/systemd/system/discovery{,-forward}.service; do
     chroot "$root" systemd-analyze verify "$unit"
     chroot "$root" systemd-analyze security --offline=true --threshold=25 "$unit" | tail -1

@@ -1,18 +1,20 @@
-"""The Debian package on three containers that run systemd. Tests/System/package.sh runs this file.
+"""The Debian package on containers that run systemd. Tests/System/package.sh runs this file.
 
 SYSTEMD_ROOT is a Debian with the package's libraries, and PACKAGE is the package.
 """
+import contextlib
 import os
 import re
 import shlex
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
 import pytest
 
 from production import ADDRESSES, follow, renew_certificate
-from support import Host, Programs, eventually
+from support import GATEWAY, Host, Programs, eventually, free_port, get, instances
 
 BASE, PACKAGE = Path(os.environ["SYSTEMD_ROOT"]), Path(os.environ["PACKAGE"])
 CONFIGURATION = "/etc/discovery/discovery.toml"
@@ -23,6 +25,47 @@ echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann
 su ann -c 'ssh-keygen -q -N "" -f ~/.ssh/id_rsa && cp ~/.ssh/id_rsa.pub ~/.ssh/authorized_keys'
 printf 'StrictHostKeyChecking no\nLogLevel error\n' >>/etc/ssh/ssh_config
 """
+# The address that a network manager gives to a machine with `forward`.
+MANAGED = "10.77.0.200"
+# The file that configures each network manager, and its text.
+NETWORKS = {
+    "networking": (
+        "/etc/network/interfaces", f"auto eth0\niface eth0 inet static\naddress {MANAGED}/24\n"),
+    "systemd-networkd": (
+        "/etc/systemd/network/eth0.network",
+        f"[Match]\nName=eth0\n[Network]\nAddress={MANAGED}/24\n"),
+    "NetworkManager": (
+        "/etc/NetworkManager/system-connections/eth0.nmconnection",
+        "[connection]\nid=eth0\ntype=ethernet\ninterface-name=eth0\n"
+        f"[ipv4]\nmethod=manual\naddress1={MANAGED}/24\n"),
+}
+# A provider without any ordering, which tries each write once, and takes 3 s to stop.
+SHOP = """
+[Service]
+Environment=API=127.0.0.1:7171/discovery "SHOP=appid=shop&hostname=shop-1&env=dev&zone=sh001"
+ExecStartPre=curl -fsS ${API}/register -d ${SHOP} -d status=1 -d addrs=http://ADDRESS
+ExecStart=sh -c 'while sleep 0.5; do curl -s ${API}/renew -d "${SHOP}" >/dev/null; done'
+ExecStop=sleep 3
+ExecStop=curl -fsS ${API}/cancel -d ${SHOP}
+[Install]
+WantedBy=multi-user.target
+"""
+# Like firewalld, an ordinary service that starts before the network and stops after it.
+FIREWALL = """
+[Unit]
+Wants=network-pre.target
+Before=network-pre.target
+[Service]
+RemainAfterExit=yes
+ExecStart=true
+[Install]
+WantedBy=multi-user.target
+"""
+
+
+def remove_cgroup(cgroup):
+    eventually(lambda: "populated 0" in (cgroup / "cgroup.events").read_text())
+    subprocess.run(["find", cgroup, "-depth", "-type", "d", "-delete"])
 
 
 def children(pid):
@@ -30,28 +73,41 @@ def children(pid):
 
 
 class Machine:
-    def __init__(self, programs, folder, name, cgroup):
-        self.name, self.address, self.exports = name, ADDRESSES[name], ""
-        self.root = folder / name
+    def __init__(self, programs, folder, name, address, cgroup):
+        self.name, self.address, self.exports = name, address, ""
+        self.programs, self.root, self.cgroup = programs, folder / name, cgroup / name
         subprocess.run(["cp", "-a", BASE, self.root], check=True)
         shutil.copy(PACKAGE, self.root / "home/ann")
         (self.root / "etc/hostname").write_text(name)
         (self.root / "etc/hosts").write_text(f"127.0.0.1 localhost\n{self.address} {name}\n")
-        network = f"/proc/{Host(programs, folder).holder.pid}/ns/net"
-        (cgroup / name).mkdir()
+        self.network = f"--net=/proc/{Host(programs, folder).holder.pid}/ns/net"
+        self.ip(f"address add {self.address}/24 dev eth0")
+        self.boot()
+        self.run(f"sudo apt install -y ./{PACKAGE.name}")
+        assert self.is_running
+
+    def ip(self, words):
+        subprocess.run(["nsenter", self.network, "ip", *words.split()], check=True)
+
+    def boot(self):
+        self.cgroup.mkdir()
         # Each systemd gets a cgroup of its own as its root, whichever versions the machine mounts.
-        self.container = programs.start("sh", "-ec", f"""
-            echo $$ >{cgroup / name}/cgroup.procs
-            exec nsenter --net={network} unshare --cgroup --pid --mount-proc --kill-child sh -ec '
-                ip address add {self.address}/24 dev eth0
+        self.container = self.programs.start("sh", "-ec", f"""
+            echo $$ >{self.cgroup}/cgroup.procs
+            exec nsenter {self.network} unshare --cgroup --pid --mount-proc --kill-child sh -ec '
                 mount -t cgroup2 cgroup2 /sys/fs/cgroup
                 mount -t tmpfs run /run
                 exec systemd-nspawn --quiet --boot --register=no --keep-unit --link-journal=no \
-                    --console=passive --resolv-conf=off --directory {self.root}'
+                    --console=passive --resolv-conf=off --capability=CAP_NET_ADMIN \
+                    --directory {self.root}'
             """)
         eventually(lambda: self.type("systemctl is-active ssh")[0] == 0, seconds=120)
-        self.run(f"sudo apt install -y ./{PACKAGE.name}")
-        assert self.is_running
+
+    def shut_down(self):
+        # The shutdown may end the command before it returns.
+        self.type("sudo systemctl poweroff")
+        self.container.wait(timeout=30)
+        remove_cgroup(self.cgroup)
 
     def type(self, commands):
         """The exit status and the output. Variables stay exported for later commands."""
@@ -72,6 +128,13 @@ class Machine:
         assert status == 0, f"{commands}\nprints:\n{printed}"
         return printed
 
+    def write(self, path, text, mode=0o644):
+        (self.root / path[1:]).write_text(text)
+        (self.root / path[1:]).chmod(mode)
+
+    def show(self, unit, name):
+        return self.run(f"systemctl show --value --property {name} {unit}").strip()
+
     def configure(self, text):
         (self.root / CONFIGURATION[1:]).write_text(text)
 
@@ -87,25 +150,56 @@ class Machine:
         return self.run("sudo journalctl -u discovery")
 
 
+@pytest.fixture(scope="module", autouse=True)
+def account():
+    subprocess.run(["chroot", BASE, "sh", "-ec", ACCOUNT], check=True)
+
+
+@contextlib.contextmanager
+def machines(folder, addresses):
+    mount = subprocess.check_output(["findmnt", "-nft", "cgroup2", "-o", "TARGET"], text=True)
+    own = re.search(r"(?m)^0::/(.*)", Path("/proc/self/cgroup").read_text())[1]
+    cgroup = Path(mount.strip(), own, f"discovery-test-{os.getpid()}-{folder.name}")
+    cgroup.mkdir()
+    programs = Programs()
+    try:
+        yield [Machine(programs, folder, *each, cgroup) for each in addresses.items()]
+    finally:
+        programs.close()
+        remove_cgroup(cgroup)
+        shutil.rmtree(folder)
+
+
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     """Three machines at the end of the guide."""
-    subprocess.run(["chroot", BASE, "sh", "-ec", ACCOUNT], check=True)
-    mount = subprocess.check_output(["findmnt", "-nft", "cgroup2", "-o", "TARGET"], text=True)
-    own = re.search(r"(?m)^0::/(.*)", Path("/proc/self/cgroup").read_text())[1]
-    cgroup = Path(mount.strip(), own, f"discovery-test-{os.getpid()}")
-    cgroup.mkdir()
-    programs, folder, machines = Programs(), tmp_path_factory.mktemp("machines"), []
-    try:
-        for name in ADDRESSES:
-            machines.append(Machine(programs, folder, name, cgroup))
-        follow(machines)
-        yield machines
-    finally:
-        programs.close()
-        eventually(lambda: "populated 0" in (cgroup / "cgroup.events").read_text())
-        subprocess.run(["find", cgroup, "-depth", "-type", "d", "-delete"])
-        shutil.rmtree(folder)
+    with machines(tmp_path_factory.mktemp("machines"), ADDRESSES) as three:
+        follow(three)
+        yield three
+
+
+@pytest.fixture
+def client(tmp_path_factory):
+    """A machine without a node, on which `forward` is enabled but has not started yet."""
+    with machines(tmp_path_factory.mktemp("client"), {"client": MANAGED}) as (machine,):
+        machine.run("sudo systemctl disable --now discovery")
+        machine.run("sudo systemctl enable discovery-forward")
+        yield machine
+        # pytest shows the output only after a failure.
+        print(subprocess.getoutput(
+            f"journalctl --root {machine.root} --unit 'discovery-forward*' --unit shop"))
+
+
+@pytest.fixture
+def node(client, programs):
+    """The address of a node outside the machine, which the machine's `forward` calls."""
+    address = f"{GATEWAY}:{free_port()}"
+    programs.start(
+        client.root / "usr/bin/discovery", "serve", "--listen", address, "--admin", "",
+        "--zone", "sh001", "--env", "dev")
+    eventually(lambda: get(f"http://{address}/discovery/nodes"))
+    client.write("/etc/discovery/forward", f"NODES={address}\n")
+    return address
 
 
 def settle(cluster):
@@ -191,3 +285,68 @@ def test_a_purge_names_what_it_keeps(cluster):
     machine.configure(text)
     machine.restart()
     settle(cluster)
+
+
+@pytest.mark.parametrize("network", NETWORKS)
+def test_a_service_registers_at_the_boot_and_deregisters_at_the_shutdown(client, node, network):
+    # The provider's port outlasts the machine, so only a deregistration can remove the instance.
+    with socket.create_server((GATEWAY, 0)) as port:
+        address = f"{GATEWAY}:{port.getsockname()[1]}"
+        client.write("/etc/systemd/system/shop.service", SHOP.replace("ADDRESS", address))
+        client.write("/etc/systemd/system/firewall.service", FIREWALL)
+        client.write(*NETWORKS[network], mode=0o600 if network == "NetworkManager" else 0o644)
+        client.run(f"sudo systemctl enable shop firewall {network}")
+        assert "cycle" not in client.run("sudo systemd-analyze verify --man=no default.target")
+        client.shut_down()
+        client.ip("address flush dev eth0")
+
+        client.boot()
+        eventually(lambda: client.show("shop", "ActiveState") in ("active", "failed"))
+        assert client.show("shop", "ActiveState") == "active", "the registration has failed"
+        listens = client.show("discovery-forward", "ActiveEnterTimestampMonotonic")
+        assert 0 < int(listens) <= int(client.show("shop", "InactiveExitTimestampMonotonic"))
+        eventually(lambda: instances(node, "shop", "dev"), seconds=30)
+
+        client.shut_down()
+        assert not instances(node, "shop", "dev"), "the deregistration has not arrived"
+
+
+@pytest.mark.parametrize("missing", ["token", "address", "settings"])
+def test_forward_lets_the_boot_go_on_and_starts_when_it_can(client, node, missing):
+    listen = "10.77.0.201:7171" if missing == "address" else "127.0.0.1:7171"
+    cause, remedy = {
+        "token": (
+            "echo DISCOVERY_TOKEN_FILE=/run/token >>/etc/discovery/forward",
+            "openssl rand -hex 16 >/run/token"),
+        "address": (
+            f"echo LISTEN={listen} >>/etc/discovery/forward",
+            "ip address add 10.77.0.201/24 dev eth0"),
+        "settings": ("mv /etc/discovery/forward /root", "mv /root/forward /etc/discovery"),
+    }[missing]
+    client.run(f"sudo sh -ec '{cause}'")
+    client.shut_down()
+
+    client.boot()
+    before, after = (
+        int(client.show(f"{target}.target", "ActiveEnterTimestampMonotonic"))
+        for target in ("sysinit", "basic"))
+    assert after - before < 2_000_000
+    eventually(lambda: int(client.show("discovery-forward", "NRestarts")) > 6, seconds=30)
+    assert int(client.show("multi-user.target", "ActiveEnterTimestampMonotonic")) > 0
+
+    client.run(f"sudo sh -ec '{remedy}'")
+    eventually(lambda: '"zone":"sh001"' in client.type(f"curl -s {listen}/discovery/nodes")[1])
+
+
+def test_an_upgrade_starts_a_forward_that_has_given_up_and_warns_of_a_cycle(client, node):
+    client.run("""
+        sudo sed -i /^StartLimit/d /lib/systemd/system/discovery-forward.service
+        sudo mv /etc/discovery/forward /root
+        sudo systemctl daemon-reload
+        sudo systemctl start --no-block discovery-forward""")
+    eventually(lambda: client.show("discovery-forward", "ActiveState") == "failed", seconds=30)
+    drop_in = "/etc/systemd/system/discovery-forward.service.d/order.conf"
+    client.run(f"sudo mv /root/forward /etc/discovery && sudo mkdir {Path(drop_in).parent}")
+    client.write(drop_in, "[Unit]\nAfter=token-agent.service\n")
+    assert drop_in in client.run(f"sudo apt install -y --reinstall ./{PACKAGE.name}")
+    assert client.show("discovery-forward", "ActiveState") == "active"
