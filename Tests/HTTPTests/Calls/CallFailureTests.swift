@@ -58,9 +58,12 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         server.group.handles[0].perform { loop in
             let call = loop.call(request) { events.add(Event(1, $0)) }
             guard isCancelled else { return }
-            loop.at(loop.monotonicNanoseconds + 200_000_000) { call.cancel() }
+            loop.at(loop.monotonicNanoseconds + 200_000_000) {
+                call.cancel()
+                events.add(.message("cancelled"))
+            }
         }
-        if !isCancelled { #expect(events.next() == .failed(1, .timedOut)) }
+        #expect(events.next() == (isCancelled ? .message("cancelled") : .failed(1, .timedOut)))
         let accepted = LoopbackSocket.accept(listener)
         defer { close(accepted) }
         var (buffer, count) = ([UInt8](repeating: 0, count: 4_096), 1)

@@ -33,6 +33,14 @@ struct AgentLeaseTests {
         #expect(world.disk.isEmpty)
     }
 
+    @Test func `a successor at another address does not wait for its dead predecessor`() {
+        world.setAll(.killed)
+        world.native(.register, "h", port: 81, headers: ["X-Forwarded-For": "10.9.0.2"])
+        world.native(.register, "h", headers: ["X-Forwarded-For": "10.9.0.3"])
+        world.openPorts = [80]
+        #expect(routes(after: 2) == [.register] && world.disk.isEmpty)
+    }
+
     @Test func `a heartbeat shows life only after a node has returned`() {
         world.setAll(.killed)
         world.native(.register, "h")

@@ -62,20 +62,24 @@ struct AgentPropertyTests {
             let (name, port) = (program.name, isRemoval ? 0 : lastPort)
             let query = "?name=\(name)&port=\(port)"
             program.candidates.append(port)
+            let token: Headers = pick([[:], [:], ["Discovery-Token": "of a script"]])
             let exchange =
                 if name.hasPrefix("p") {
-                    lease(isRemoval ? .cancel : .register, name, query)
+                    lease(isRemoval ? .cancel : .register, name, query, token)
                 } else if isRemoval {
-                    world.put("service/deregister/\(name)\(query)")
+                    world.put("service/deregister/\(name)\(query)", "", token)
                 } else {
-                    world.put("service/register\(query)", #"{"Name":"\#(name)"}"#)
+                    world.put("service/register\(query)", #"{"Name":"\#(name)"}"#, token)
                 }
             program.write = (exchange, port, world.now)
         }
 
-        private func lease(_ route: Route, _ name: String, _ query: String) -> AgentWorld.Exchange {
+        private func lease(
+            _ route: Route, _ name: String, _ query: String, _ headers: Headers = [:]
+        ) -> AgentWorld.Exchange {
             let form = "env=dev&zone=z&appid=a&hostname=\(name)&status=1&addrs=http://h"
-            return world.send(AgentRequest(.post, route.path + query, body: Array(form.utf8)))
+            return world.send(
+                AgentRequest(.post, route.path + query, headers: headers, body: Array(form.utf8)))
         }
 
         func renew(_ provider: Program) {

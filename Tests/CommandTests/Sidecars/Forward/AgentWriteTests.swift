@@ -70,6 +70,16 @@ struct AgentWriteTests {
         #expect(world.log.last?.contains("deregistration of web is dropped") == true)
     }
 
+    @Test func `the writes of two tokens do not wait for each other`() {
+        world.setAll(.killed)
+        world.put("service/deregister/web")
+        world.put("service/deregister/web", "", ["X-Consul-Token": "of a script"])
+        register("web")
+        #expect(
+            deliveredPaths() == ["service/deregister/web", "service/register"] && world.disk.isEmpty
+        )
+    }
+
     @Test func `a write stays due when its client leaves`() {
         world.setAll(.frozen)
         world.leave(world.put("service/deregister/web"))

@@ -54,6 +54,19 @@ struct LearntNodesTests {
         #expect(callee() == [1])
     }
 
+    @Test func `a learnt address that passes to another cluster gets no further write`() {
+        world.states = [.killed, .killed, .up]
+        world.get(pay)
+        world.wait(seconds: 2)
+        #expect(world.get(pay).response?.isSuccess == true)
+        world.states[2] = .killed
+        world.get(pay)
+        (world.states[2], world.clusters[2]) = (.up, ClusterIdentity(env: "prod", name: ""))
+        world.put("service/deregister/web")
+        world.wait(seconds: 5)
+        #expect(world.served.allSatisfy { !$0.isWrite } && world.disk.count == 1)
+    }
+
     @Test func `a learnt address of another cluster gets neither a request nor the token`() {
         world.states = [.killed, .killed, .up]
         world.clusters[2] = ClusterIdentity(env: "prod", name: "")

@@ -81,6 +81,17 @@ extension SideBySideTests {
             #expect(statuses == [503, 200])
         }
 
+        @Test func `two forwarders that call each other name the loop`() throws {
+            let port = try ReservedPort()
+            let first = try ForwarderProcess(to: [port.address])
+            let second = try ForwarderProcess(
+                to: ["127.0.0.1:\(first.port)"], listen: port.address, flags: ["--state", "none"])
+            let reply = try HTTPClient(port: second.port).exchange(
+                HTTPRequest.get("/v1/agent/services"))
+            #expect(reply.status == 503 && reply.text.contains("leads back"))
+            withExtendedLifetime(first) {}
+        }
+
         @Test func `no method becomes another one`() throws {
             let node = try BilibiliPeer()
             let forwarder = try ForwarderProcess(to: [node.address])

@@ -52,7 +52,7 @@ struct ForwardCommand: ClientCommand {
         }
         let addresses = try nodes.addresses
         let credentials = try CommandCredentials(for: addresses)
-        if addresses.contains(place) {
+        if addresses.contains(where: { $0.leads(to: place) }) {
             throw .broken("--listen and --server have the same address; name a node in --server")
         }
         // Each request that is held takes two files: one to the client, one to the node.

@@ -26,7 +26,9 @@ extension AgentRequest {
     /// `namesClient`: whether other machines reach the listener.
     init(_ request: borrowing Request, hasToken: Bool, namesClient: Bool) {
         var headers = request.allHeaders
-        let host = headers["Host"] ?? ""
+        let (host, hops) = (
+            headers["Host"] ?? "", headers[NodeStatement.header].flatMap { Int8($0) }
+        )
         headers.remove(hasToken ? ForwardedHeaders.ofRequestWithToken : ForwardedHeaders.ofRequest)
         // A client on loopback is this machine, whose address the node sees anyway.
         if namesClient, IPAddress(request.remoteAddress)?.isLoopback == false {
@@ -50,7 +52,7 @@ extension AgentRequest {
         if method == .get, request.acceptsGzip || (api as? EurekaForwarding)?.isDelta != true {
             self.headers["Accept-Encoding"] = "gzip"
         }
-        self.host = host
+        (self.host, self.hops) = (host, Int(hops ?? 0))
     }
 }
 

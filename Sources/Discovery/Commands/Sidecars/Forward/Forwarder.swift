@@ -31,7 +31,8 @@ final class Forwarder: LoopDelegate {
     /// Changed lists are saved each second, but large ones that keep changing spare the disk.
     private static let (savedBytesPerSecond, savePauseSecondsMax) = (256 << 10, 5)
 
-    private static let statementRequest = [(name: "\(NodeStatement.header)", value: "1")]
+    private static let hopsMax = 3
+    private static let statementName = "\(NodeStatement.header)"
     private static let wrongMethod = ReplyHead(
         status: 405, reason: "Method Not Allowed", contentType: "text/plain",
         headers: [(name: "Allow", value: "GET, HEAD, POST, PUT, DELETE")])
@@ -63,6 +64,10 @@ final class Forwarder: LoopDelegate {
         }
         let forwarded = AgentRequest(
             request, hasToken: !present.token.isEmpty, namesClient: !isOnLoopback)
+        if forwarded.hops > Self.hopsMax {
+            let cause = "--server leads back to this program"
+            return loop.reply(request.ticket, Self.unavailable, SharedBody(cause))
+        }
         if forwarded.isWrite { request.markAsWrite() }
         let client = Client(ticket: request.ticket, acceptsGzip: request.acceptsGzip)
         run { step in
@@ -165,7 +170,7 @@ final class Forwarder: LoopDelegate {
             at: CallAddress(node, present.authorities, aliases: isGiven ? [] : names),
             timeoutMilliseconds: Int(attempt.timeout / TimeSpan.millisecond),
             replyBytesMax: AgentResponse.bytesMax)
-        call.headers = request.headers.fields + Self.statementRequest
+        call.headers = request.headers.fields + [(Self.statementName, String(request.hops + 1))]
         if attempt.sendsToken, !present.token.isEmpty {
             call.headers.append(("Discovery-Token", present.token))
         }

@@ -46,9 +46,17 @@ struct LearntNodes: Sendable {
     }
 
     private func mayCall(_ node: ServerAddress) -> Bool {
-        let isOwn =
-            node.port == own?.port
-            && (node.host == own?.host || node.isLoopback && own?.isWildcard == true)
-        return node.isSecure == given.contains(where: \.isSecure) && !given.contains(node) && !isOwn
+        node.isSecure == given.contains(where: \.isSecure) && !given.contains(node)
+            && own.map(node.leads) != true
+    }
+}
+
+extension ServerAddress {
+    /// Whether a call of this address arrives at a listener of this machine, as far as the
+    /// addresses tell.
+    func leads(to listener: ServerAddress) -> Bool {
+        let numeric = host == "localhost" ? "127.0.0.1" : host
+        return port == listener.port
+            && (numeric == listener.host || isLoopback && listener.isWildcard)
     }
 }

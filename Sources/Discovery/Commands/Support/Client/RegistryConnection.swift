@@ -176,7 +176,8 @@ final class RegistryConnection: Sendable {
     /// Also goes back to a given address as soon as one responds.
     private func learnNodes() {
         let order = failover.withLock(\.order)
-        for node in order.filter(nodes.contains) + order.filter({ !nodes.contains($0) }) {
+        for node in order.filter(nodes.contains) + order.filter({ !nodes.contains($0) })
+        where nodes.contains(node) || isOfCluster(node) {
             guard let (statement, body) = listNodes(at: node, sendsToken: true) else { continue }
             if nodes.contains(node), !nodes.contains(order[0]) { prefer(node) }
             return learnt.withLock { $0.learn(from: body, statement, at: node) }

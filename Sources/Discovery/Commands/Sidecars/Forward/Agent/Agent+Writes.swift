@@ -115,11 +115,7 @@ extension Agent {
         }
         writes[due.id]?.duty = .kept
         writes[due.id]?.isSaved = problem == nil
-        // A replaced deregistration stays until a node has taken the registration.
-        for old in replaced
-        where old.write.kind != .deregistration || due.write.kind != .registration {
-            remove(old, in: &step)
-        }
+        for old in replaced where due.erases(old) { remove(old, in: &step) }
         step.respond(due.id, acknowledgement)
     }
 

@@ -103,11 +103,9 @@ struct Agent {
         switch response.source {
         case .node: noteResponse(response, of: call.node, in: &step)
         case .probablyNode: nodes.isSuspected = true
-        case .stranger: break
+        case .stranger: nodes.noteFailure(of: call.node)
         }
-        if response.source == .stranger || response.isUnable
-            || !Failover<Int>.isFinal(code: response.code ?? 0)
-        {
+        if response.isUnable || !Failover<Int>.isFinal(code: response.code ?? 0) {
             nodes.failover.moveOn(from: call.node)
         }
         guard isFinal(response, to: id, call) else {
@@ -164,7 +162,7 @@ struct Agent {
         if case .probe = call.purpose {
             nodes.noteProbe(of: call.node, problem: cause, after: step.now - call.began)
         } else {
-            nodes.failover.moveOn(from: call.node)
+            nodes.noteFailure(of: call.node)
             sendToNext(id, call, after: cause, in: &step)
         }
         advance(in: &step)

@@ -13,6 +13,8 @@ struct AgentRequest: Sendable {
     let body: [UInt8]
     /// How the client calls this program.
     var host = ""
+    /// How many sidecars the request has passed. Each counts in `NodeStatement.header`.
+    var hops = 0
     /// Decoded.
     let path: String
     let encodedPath: Substring

@@ -37,26 +37,38 @@ struct DueWrite {
         }
     }
 
-    /// Another client may lack the right to the service, so its write replaces no kept write.
+    /// With another token, a Consul ID may name another team's service.
     func replaces(_ earlier: DueWrite) -> Bool {
-        guard earlier.id < id, earlier.duty != .awaited, write.replaces(earlier.write) else {
-            return false
-        }
-        let (one, other) = (request, earlier.request)
-        return earlier.duty == .repeatedIfLost
-            || one.tokens == other.tokens && one.client == other.client
-                && one.query["token"] == other.query["token"]
+        earlier.id < id && earlier.duty != .awaited && write.replaces(earlier.write)
+            && (write.lease != nil || hasCaller(of: earlier))
     }
 
-    /// The order of related writes. A replaced write waits too, so that it still goes out if its
-    /// successor is refused or never shows life.
-    func waits(for other: DueWrite) -> Bool {
-        if other.isUnderWay || other.replaces(self) { return true }
-        if replaces(other) { return false }
-        // No service waits for a check, which a node can refuse for as long as a partition lasts.
-        if write.isOfService, !other.write.isOfService { return false }
-        return other.id < id
-            || duty == .kept && !write.isOfService && other.write.kind == .registration
+    /// Whether the earlier write is needless even before a node has taken this one. Another client
+    /// may lack the right to the service, and a registration may be refused or show no life.
+    func erases(_ earlier: DueWrite) -> Bool {
+        replaces(earlier) && hasCaller(of: earlier)
+            && (earlier.write.kind != .deregistration || write.kind != .registration)
+    }
+
+    private func hasCaller(of other: DueWrite) -> Bool {
+        request.tokens == other.request.tokens && request.client == other.request.client
+            && request.query["token"] == other.request.query["token"]
+    }
+
+    /// Those of the related writes that this one waits for. A replaced write waits for its
+    /// successor, and nothing waits for a replaced write, so there is no cycle.
+    func blockers(among related: [DueWrite]) -> [DueWrite] {
+        if let other = related.first(where: { $0.isUnderWay || $0.replaces(self) }) {
+            return [other]
+        }
+        return related.filter { other in
+            // No service waits for a check, which a node can refuse for as long as a partition
+            // lasts.
+            if write.isOfService, !other.write.isOfService { return false }
+            let follows = duty == .kept && !write.isOfService && other.write.kind == .registration
+            return (other.id < id || follows) && !replaces(other)
+                && !related.contains { $0.replaces(other) }
+        }
     }
 }
 
@@ -79,7 +91,7 @@ struct DueWrites {
     }
 
     func hasRoom(for write: DueWrite) -> Bool {
-        let kept = all.lazy.filter { $0.duty == .kept && !write.replaces($0) }.map(\.byteCount)
+        let kept = all.lazy.filter { $0.duty == .kept && !write.erases($0) }.map(\.byteCount)
         return kept.count < Self.countMax && kept.reduce(write.byteCount, +) <= Self.bytesMax
     }
 
@@ -92,11 +104,9 @@ struct DueWrites {
     /// The first write whose client would have to wait for a node that does not take a write.
     func firstStuck(nodesHang: Bool, in home: ClusterHome) -> DueWrite? {
         all.first { due in
-            due.duty == .awaited && !due.isUnderWay
-                && (nodesHang
-                    || related(to: due, in: home).contains {
-                        $0.duty != .awaited && due.waits(for: $0)
-                    })
+            guard due.duty == .awaited, !due.isUnderWay else { return false }
+            let blockers = due.blockers(among: related(to: due, in: home))
+            return nodesHang || blockers.contains { $0.duty != .awaited }
         }
     }
 
@@ -109,7 +119,7 @@ struct DueWrites {
             if due.duty != .awaited, room <= 0 || due.retryAt > now || !due.home.admits(home) {
                 continue
             }
-            if related(to: due, in: home).contains(where: due.waits) { continue }
+            guard due.blockers(among: related(to: due, in: home)).isEmpty else { continue }
             if ready.contains(where: { $0.write.isRelated(to: due.write) }) { continue }
             if due.duty != .awaited { room -= 1 }
             ready.append(due)

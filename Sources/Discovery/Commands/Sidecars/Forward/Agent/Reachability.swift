@@ -114,6 +114,7 @@ struct Reachability {
         round = nil
         if ended.responsive.isEmpty {
             state = .outage(since: outageBegan ?? now, hangs: !ended.hanging.isEmpty)
+            failover.order.removeAll { [learnt] in !learnt.given.contains($0) }
         } else if !ended.responsive.contains(failover.order[0]) {
             use(ended.responsive.first(where: learnt.given.contains) ?? ended.responsive[0])
         }
@@ -127,6 +128,7 @@ struct Reachability {
             if time < Self.quickFailure { round?.hanging.remove(node) }
             if round == nil, node == failover.order[0] { isSuspected = true }
             olderNodes.remove(node)
+            if !learnt.given.contains(node) { noteFailure(of: node) }
         } else if time < Self.usualLimit {
             limit = Self.usualLimit
         } else if isOutage {
@@ -134,6 +136,14 @@ struct Reachability {
             // one more round brings the usual limit back.
             (limit, isSuspected) = (2 * time, true)
         }
+    }
+
+    /// A learnt address may pass to a stranger, so only a probe brings it back.
+    mutating func noteFailure(of node: ServerAddress) {
+        if learnt.given.contains(node) { return failover.moveOn(from: node) }
+        guard let index = failover.order.firstIndex(of: node) else { return }
+        failover.order.remove(at: index)
+        noteNoNodeResponded()
     }
 
     /// Kept writes then wait until a node responds again.
