@@ -1,5 +1,6 @@
 package import DiscoveryCore
 package import DiscoveryHTTP
+internal import DiscoveryShared
 package import DiscoveryWire
 
 /// One kind of request of a protocol.
@@ -138,6 +139,14 @@ extension LookupResult {
 }
 
 extension Request {
+    /// See `NodeStatement.zoneHeader`. Nil without a valid name.
+    package var clientZone: [UInt8]? {
+        guard let text = WebPages.text(of: NodeStatement.zoneHeader, in: self) else { return nil }
+        let zone = Percent.decoded(text.utf8.span)
+        return (1...KeyField.bytesMax).contains(zone.count) && KeyField.isSound(zone.span)
+            ? zone : nil
+    }
+
     /// The client's IP address as others know it, also where IPv4 arrives on an IPv6 socket.
     package var clientAddress: String {
         let address = remoteAddress

@@ -30,6 +30,9 @@ package struct NodeStatement: Sendable {
     /// The `clock` after which a node refuses a write. A proxy may still deliver a write that
     /// `forward` has given up, and that would undo later ones.
     package static let deadlineHeader: StaticString = "Discovery-Deadline"
+    /// The zone of the caller's usual nodes, percent-encoded. Consul's and Eureka's clients name no
+    /// zone, and must stay in theirs when `forward` turns to a node of another.
+    package static let zoneHeader: StaticString = "Discovery-Zone"
     /// nginx refuses a response whose headers have more than 4 KB.
     private static let bytesMax = 2_500
 
@@ -85,7 +88,7 @@ package struct NodeStatement: Sendable {
         return text
     }
 
-    private static func escaped(_ name: some Collection<UInt8>) -> String {
+    package static func escaped(_ name: some Collection<UInt8>) -> String {
         Percent.encoded(name) { !HostName.isNameByte($0) }
     }
 }

@@ -13,6 +13,7 @@ struct ConsulCaller {
     private(set) var isProxy = false
     /// For how long `discovery forward` has kept the request.
     private(set) var age = TimeSpan.zero
+    private var statedZone: [UInt8]?
     private var userAgent: UInt64 = 0
 
     /// Tells the programs of a machine apart, as far as their libraries differ.
@@ -27,6 +28,7 @@ struct ConsulCaller {
         userAgent = request.withHeader("User-Agent") { value in
             if let value { ByteHash.common.wide(value) } else { 0 }
         }
+        statedZone = request.clientZone
         let milliseconds = WebPages.text(of: NodeStatement.ageHeader, in: request)
         age =
             Int64(milliseconds.flatMap { UInt64($0) }.map(Int32.init(clamping:)) ?? 0)
@@ -47,7 +49,7 @@ struct ConsulCaller {
         self.context = context
     }
 
-    var zone: [UInt8] { Array(context.node.zone.utf8) }
+    var zone: [UInt8] { statedZone ?? Array(context.node.zone.utf8) }
 
     /// A machine is named by its address, and that of a node by the node.
     var node: ConsulNode {

@@ -72,8 +72,9 @@ private struct EurekaRoutes {
             },
             write("register", .post, "apps/{app}", .register) { request, path throws(Rejection) in
                 let caller = IPAddress(request.clientAddress)
+                let zone = request.clientZone.map { String(decoding: $0, as: UTF8.self) }
                 return try request.withBody { body throws(Rejection) in
-                    try decoder.register(path, body: body, caller: caller)
+                    try decoder.register(path, body: body, caller: caller, zone: zone)
                 }
             },
             write("cancel", .delete, instance, .cancel) { _, path throws(Rejection) in

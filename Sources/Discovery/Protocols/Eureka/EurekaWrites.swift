@@ -15,14 +15,14 @@ struct EurekaWrites {
     }
 
     func register(
-        _ path: Parameters, body: Span<UInt8>, caller: IPAddress? = nil
+        _ path: Parameters, body: Span<UInt8>, caller: IPAddress? = nil, zone: String? = nil
     ) throws(Rejection)
         -> Decoded
     {
         let app = try app(path)
         let sent = try EurekaRegistration(
             body: body, app: path.text("app")?.lowercased() ?? "")
-        let decoded = Decoded.lookup(.host(app, hostname: sent.id, zone: sent.zone)) {
+        let decoded = Decoded.lookup(.host(app, hostname: sent.id, zone: sent.zone ?? zone)) {
             found, batch throws(Rejection) in
             let old = found.instance
             // A registration that was overtaken by a later one.

@@ -40,6 +40,14 @@ struct AgentReadTests {
         #expect(world.get(pay).response != nil)
     }
 
+    @Test func `the first address stays in use although the second responds sooner`() {
+        world.states[0] = .slow(300 * TimeSpan.millisecond)
+        world.restart()
+        world.wait(seconds: 2)
+        world.get(pay)
+        #expect(world.calls.values.map(\.node) == [0])
+    }
+
     @Test func `a key leaves out only what cannot change the list`() {
         world.get(pay + "?passing&tag=blue")
         world.setAll(.killed)
@@ -112,9 +120,21 @@ struct AgentReadTests {
         #expect(world.get("/eureka/apps/delta").response?.status == 503)
     }
 
+    @Test(arguments: [200, 403])
+    func `a proxy's own page is passed on, and erases no list`(status: Int) {
+        world.get(pay)
+        world.setAll(.proxy(status))
+        #expect(world.get(pay).text == "proxy")
+        world.wait(seconds: 40)
+        world.setAll(.killed)
+        #expect(world.get(pay).response?.index == 10 && world.log.count == 1)
+    }
+
     @Test func `a list that an older node has served since is forgotten`() {
         world.get(pay)
         world.setAll(.older)
+        world.get("/v1/status/leader")
+        world.wait(seconds: 2)
         #expect(world.get(pay).response?.index == 10)
         world.setAll(.killed)
         #expect(world.get(pay).response?.status == 503)
@@ -244,11 +264,25 @@ struct AgentReadTests {
     }
 
     @Test func `an empty list of any length is no news`() {
-        let empty = #""pay":{"instances":{},"scheduler":"\#(String(repeating: "x", count: 300))"}"#
+        let remark = String(repeating: "x", count: 300)
+        let empty = #""pay":{"instances":{},"scheduler":"\#(remark)","latest_timestamp":5}"#
         world.registry = { _ in .polls(empty).stating(.app("pay", 5, .empty)) }
         _ = polls("appid=pay&latest_timestamp=0")
         world.setAll(.killed)
         #expect(polls("appid=pay&latest_timestamp=0").response == nil)
+        #expect(polls("appid=pay,infra.discovery&latest_timestamp=0,0").text.contains(remark))
+    }
+
+    @Test func `the lists that do not fit into the statement are remembered too`() {
+        let names = (0..<300).map { "a-rather-long-name-\($0)" }
+        var response = AgentResponse.polls(
+            names.map { #""\#($0)":\#(AgentResponse.app(5))"# }.joined(separator: ",")
+        ).stating()
+        response.statement?.lists = names.map { .app($0, 5) }
+        world.registry = { _ in response }
+        _ = polls(names.map { "appid=\($0)&latest_timestamp=0" }.joined(separator: "&"))
+        world.setAll(.killed)
+        #expect(polls("appid=\(names[299])&latest_timestamp=0").text.contains(AgentResponse.app(5)))
     }
 
     @Test func `a poll beyond a node's limit is only passed on, and displaces no list`() {

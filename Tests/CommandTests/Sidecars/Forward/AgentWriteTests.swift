@@ -96,10 +96,12 @@ struct AgentWriteTests {
         #expect(world.log.last?.contains("registration of web is dropped") == true)
     }
 
-    @Test(arguments: 0..<30)
-    func `a write that was given up never arrives behind its successor`(tenths: Int) {
-        world.deliversLate = true
+    @Test(arguments: 0..<30, [false, true])
+    func `a write that was given up never arrives behind its successor`(tenths: Int, restarts: Bool)
+    {
+        (world.deliversLate, world.clockErrors[1]) = (true, 60_000)
         world.states[0] = .frozen
+        if restarts { world.restart() }
         world.get("/v1/status/leader")
         world.wait(tenths * 100 * TimeSpan.millisecond)
         world.put("service/deregister/web")
@@ -109,7 +111,26 @@ struct AgentWriteTests {
         }
         world.states[0] = .up
         world.wait(100 * TimeSpan.millisecond)
-        #expect(deliveredPaths().last == "service/register")
+        #expect(deliveredPaths().last { $0.hasPrefix("service/") } == "service/register")
+    }
+
+    @Test func `a slow write is sent once, and holds up no successor beyond its deadline`() {
+        world.registry = { _ in nil }
+        let (slow, stuck) = (register("slow"), world.put("service/deregister/web"))
+        register("web")
+        world.wait(seconds: 4)
+        world.registry = { _ in AgentResponse() }
+        #expect(slow.response == nil && stuck.response?.status == 200)
+        #expect(deliveredPaths() == ["service/register", "service/register"] && world.disk.isEmpty)
+    }
+
+    @Test func `a kept report is tried again, because a node may lack its service as yet`() {
+        world.setAll(.killed)
+        world.put("check/pass/c")
+        world.registry = { [unowned world] _ in
+            AgentResponse(status: world.served.isEmpty ? 500 : 200)
+        }
+        #expect(deliveredPaths() == ["check/pass/c", "check/pass/c"] && world.disk.isEmpty)
     }
 
     @Test func `a node whose clock jumps ahead still takes a write at once`() {
@@ -141,8 +162,8 @@ struct AgentWriteTests {
             (10_000...11_000).contains(Int(world.served[0].headers["Discovery-Age"] ?? "") ?? 0))
     }
 
-    @Test(arguments: [404, 500, 502])
-    func `a proxy's error neither ends a kept write nor refuses a new one`(status: Int) {
+    @Test(arguments: [200, 404, 500, 502])
+    func `a proxy's own response neither ends a kept write nor refuses a new one`(status: Int) {
         world.setAll(.killed)
         world.put("service/deregister/old")
         world.setAll(.proxy(status))

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import DiscoveryHTTP
 import DiscoveryShared
 import TestSupport
 import Testing
@@ -52,6 +53,18 @@ struct LearntNodesTests {
         world.states[1] = .up
         world.wait(seconds: 32)
         #expect(callee() == [1])
+    }
+
+    @Test(arguments: [AgentWorld.NodeState.slow(300 * TimeSpan.millisecond), .killed])
+    func `kept writes wait for a slower given node, and a learnt one is told the zone`(
+        state: AgentWorld.NodeState
+    ) {
+        world.setAll(.killed)
+        world.put("service/deregister/web")
+        world.wait(seconds: 3)
+        world.states = [state, state, .up]
+        world.wait(seconds: 3)
+        #expect(world.served.map { $0.headers["Discovery-Zone"] } == [state == .killed ? "z" : nil])
     }
 
     @Test func `a learnt address that passes to another cluster gets no further write`() {

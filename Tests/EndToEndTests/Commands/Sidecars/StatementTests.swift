@@ -59,6 +59,19 @@ extension SideBySideTests {
             #expect(statuses == [503, 200])
         }
 
+        @Test func `a Consul service and its consumer stay in the zone that is named`() throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            let (zone, body) = ("Discovery-Zone: sh%5F2", #"{"Name":"web","Port":80}"#)
+            let head = HTTPRequest.head(
+                "PUT", "/v1/agent/service/register", [zone, "Content-Length: \(body.utf8.count)"])
+            #expect(try HTTPClient(port: node.port).exchange(head + "\r\n" + body).status == 200)
+            let near = HTTPRequest.post(
+                "/discovery/register", Form.register("h1", [("appid", "web")]))
+            #expect(try HTTPClient(port: node.port).exchange(near).code == 0)
+            let list = try node.get("/v1/health/service/web", [zone]).text
+            #expect(list.contains(#""Datacenter":"sh_2""#) && !list.contains("sh001"))
+        }
+
         @Test func `neither a report nor an initial status counts after its TTL`() throws {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
             func passes(_ name: String) throws -> Bool {

@@ -10,7 +10,7 @@ enum ForwardedHeaders {
     private static let posing: [StaticString] = [
         "Discovery-Node", "Discovery-Cluster", "Discovery-Exchange", "Discovery-Capabilities",
         "Discovery-Settings", "X-Forwarded-For", "X-Real-IP", "Forwarded", NodeStatement.header,
-        NodeStatement.ageHeader, NodeStatement.deadlineHeader,
+        NodeStatement.ageHeader, NodeStatement.deadlineHeader, NodeStatement.zoneHeader,
     ]
     private static let ofClient = posing + ["Host", "Expect", "Accept-Encoding"]
 

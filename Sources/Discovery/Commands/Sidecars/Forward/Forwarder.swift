@@ -48,6 +48,7 @@ final class Forwarder: LoopDelegate {
         var learnt = LearntNodes(given: nodes, zone: Environment["ZONE"])
         learnt.own = place
         (agent, bodies) = (Agent(nodes: learnt), SentBodies(memory: memory))
+        agent.nodes.clocks.own = (Clocks.now.wall.milliseconds, Clocks.now.monotonic)
         folder?.load(into: &agent, token: StateFile.mark(of: present.token), at: Clocks.now)
     }
 

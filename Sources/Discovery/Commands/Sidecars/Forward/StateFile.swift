@@ -97,11 +97,7 @@ struct StateFile {
         if request.route != nil, !isPolled { response.code = response.nativeCode }
         var list = RememberedList(
             response: response, version: fields["version"].integer, confirmed: confirmed)
-        if isPolled {
-            let zones = JSONOutline(body, depth: 2)["instances"]?.members
-            list.content =
-                zones.map { $0.allSatisfy { $0.bytes.count <= 2 } ? .empty : .filled } ?? .missing
-        }
+        if isPolled { list.content = Poll.content(of: JSONOutline(body, depth: 2)) }
         return (fields["for_everybody"].integer == 1 ? key.forEverybody : key, list)
     }
 

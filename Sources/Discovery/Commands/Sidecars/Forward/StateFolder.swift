@@ -127,9 +127,12 @@ final class StateFolder: Sendable {
 
     func touch(write id: Int) { unsafe utimensat(descriptor, Self.writePrefix + "\(id)", nil, 0) }
 
+    /// Only a power cut needs the sync, so no delivery waits for it.
     func erase(write id: Int) {
         let name = Self.writePrefix + "\(id)"
-        if unsafe unlinkat(descriptor, name, 0) == 0, fsync(descriptor) == 0 { return }
+        if unsafe unlinkat(descriptor, name, 0) == 0 {
+            return queue.async { [self] in fsync(descriptor) }
+        }
         if errno == ENOENT { return }
         CommandOutput.note(
             "warning: \(path)/\(name) cannot be removed, so a restart would repeat that write: "

@@ -81,15 +81,20 @@ final class RegistryConnection: Sendable {
         var (failures, refusedByHTTP) = ([String](), [CommandFailure]())
         var refusal: NodeResponse?
         let (first, seconds) = (candidates, seconds ?? route.seconds + Self.graceSeconds)
-        let asked = first + learnt.withLock(\.addresses).filter { !first.contains($0) }
-        for (index, node) in asked.enumerated() {
-            guard nodes.contains(node) || refusal == nil && isOfCluster(node) else {
+        let spare = learnt.withLock(\.addresses).filter { !first.contains($0) }
+        lazy var confirmed = ofCluster(spare)
+        for (index, node) in (first + spare).enumerated() {
+            let isAsked =
+                index < first.count
+                ? nodes.contains(node) || ofCluster([node]) == [node]
+                : refusal == nil && confirmed.contains(node)
+            guard isAsked else {
                 failover.withLock { $0.order.removeAll { $0 == node } }
                 continue
             }
             do throws(CommandFailure) {
                 let time = try deadline.share(
-                    of: seconds, among: asked.count - index, hold: hold ?? 0)
+                    of: seconds, among: max(1, first.count - index), hold: hold ?? 0)
                 let outcome = call(route, fields(node), at: node, milliseconds: time, hold: hold)
                 let response = try NodeResponse(outcome, to: route, of: node)
                 if Failover<ServerAddress>.isFinal(code: response.code) {
@@ -177,22 +182,24 @@ final class RegistryConnection: Sendable {
     private func learnNodes() {
         let order = failover.withLock(\.order)
         for node in order.filter(nodes.contains) + order.filter({ !nodes.contains($0) })
-        where nodes.contains(node) || isOfCluster(node) {
+        where nodes.contains(node) || ofCluster([node]) == [node] {
             guard let (statement, body) = listNodes(at: node, sendsToken: true) else { continue }
             if nodes.contains(node), !nodes.contains(order[0]) { prefer(node) }
             return learnt.withLock { $0.learn(from: body, statement, at: node) }
         }
     }
 
-    /// The address may have passed to a stranger, who must get neither a write nor the token.
-    private func isOfCluster(_ node: ServerAddress) -> Bool {
-        guard let (statement, _) = listNodes(at: node, sendsToken: false) else { return false }
-        return learnt.withLock { $0.admits(statement) }
+    /// A learnt address may have passed to a stranger, who must get neither a write nor the token.
+    private func ofCluster(_ addresses: [ServerAddress]) -> [ServerAddress] {
+        sideBySide(addresses, threadsMax: addresses.count) { [self] node in
+            guard let (statement, _) = listNodes(at: node, sendsToken: false) else { return false }
+            return learnt.withLock { $0.admits(statement) }
+        }.done.filter(\.1).map(\.0)
     }
 
     private func listNodes(at node: ServerAddress, sendsToken: Bool) -> (NodeStatement, [UInt8])? {
         let outcome = client.call(
-            .get, LearntNodes.target, at: node, milliseconds: 3_000, bytesMax: 1 << 24
+            .get, LearntNodes.target, at: node, milliseconds: 1_500, bytesMax: 1 << 24
         ) { call in
             if !sendsToken { call.headers = [] }
             call.headers += [("\(NodeStatement.header)", "1"), ("User-Agent", CommandAgent.name)]

@@ -58,10 +58,13 @@ extension Agent {
     /// The response is not one for which the next node is asked.
     mutating func finishWrite(_ id: Int, _ response: AgentResponse, in step: inout AgentStep) {
         guard var due = writes[id] else { return }
-        // A second attempt follows a probe, which would have shown a proxy without its node.
-        let isOfNode = response.source == .node || due.complaint == response.summary
+        // Some errors count only if they come again. By then a probe has shown a proxy without its
+        // node, and a check's service has arrived from the node that has taken it.
+        let isCertain =
+            response.isSuccess || due.complaint == response.summary
+            || response.source == .node && due.write.isOfService
         let isFinal = response.status != 429 && Failover<Int>.isFinal(code: response.code ?? 0)
-        if due.duty != .awaited, !isFinal || !isOfNode {
+        if due.duty != .awaited, !isFinal || !isCertain {
             return postpone(due, after: response, in: &step)
         }
         if due.duty == .repeatedIfLost, response.isNotFound {
@@ -137,6 +140,7 @@ extension Agent {
     private mutating func complain(of due: DueWrite, _ cause: String, in step: inout AgentStep) {
         if due.complaint == cause { return }
         writes[due.id]?.complaint = cause
+        if due.write.kind == .report { return }
         step.log("\(due.write.title) is kept until a node takes it: \(cause)")
     }
 

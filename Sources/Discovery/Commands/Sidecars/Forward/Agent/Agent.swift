@@ -34,6 +34,11 @@ struct Agent {
         }
 
         var node: ServerAddress { tried[tried.count - 1] }
+
+        /// A busy node must not refuse a heartbeat, and a late one undoes no write.
+        var needsDeadline: Bool {
+            if case .client(.heartbeat) = purpose { false } else { request.isWrite }
+        }
     }
 
     static let patience = TimeSpan.second
@@ -51,6 +56,7 @@ struct Agent {
     var held: [Int: Call] = [:]
     var lastID = 0
     private var nextSweep = Instant.longAgo
+    private var loggedOutage: Instant?
     private var hasMetOlderNode = false
 
     init(nodes: LearntNodes) { self.nodes = Reachability(nodes) }
@@ -187,13 +193,17 @@ struct Agent {
     }
 
     private mutating func advance(in step: inout AgentStep) {
-        let wasOutage = nodes.isOutage
-        if let hanging = nodes.endRoundIfDue(at: step.now) {
-            if nodes.isOutage, !wasOutage {
-                step.log("\(nodes.cause); programs get the last lists, and their writes are kept")
-            }
-            leave(hanging, in: &step)
+        let hanging = nodes.endRoundIfDue(at: step.now)
+        switch (exchange(&loggedOutage, with: nodes.outageBegan), nodes.outageBegan) {
+        case (nil, _?):
+            step.log("\(nodes.cause); programs get the last lists, and their writes are kept")
+        case (let began?, nil):
+            let seconds = (step.now - began) / TimeSpan.second
+            step.log("\(nodes.failover.order[0]) responds, after an outage of \(seconds) s")
+            noteReturnOfNodes()
+        default: break
         }
+        if let hanging { leave(hanging, in: &step) }
         for node in nodes.takeDueProbes(at: step.now) {
             let request = AgentRequest(
                 .get, LearntNodes.target, headers: ["User-Agent": CommandAgent.name])
@@ -229,11 +239,15 @@ struct Agent {
         }
         var attempt = AgentStep.Attempt(node: call.node, timeout: request.timeout)
         if isRemembered(call) { attempt.stall = nodes.hangTime + 2 * Self.holdGrace }
-        if case .write = call.purpose {
-            // The write is given up only after its deadline.
-            call.deadline = nodes.clock.milliseconds(at: step.now + nodes.hangTime)
+        if call.needsDeadline {
+            call.deadline = nodes.clocks.milliseconds(of: call.node, at: step.now + nodes.hangTime)
             request.headers[NodeStatement.deadlineHeader] = call.deadline.map { "\($0)" }
-            attempt.timeout = nodes.hangTime + Self.holdGrace
+            attempt.timeout = max(attempt.timeout, nodes.hangTime + Self.holdGrace)
+        }
+        if !nodes.learnt.given.contains(call.node) {
+            request.headers[NodeStatement.zoneHeader] = nodes.zone.map {
+                NodeStatement.escaped($0.utf8)
+            }
         }
         calls[id] = call
         step.actions.append(.call(id, request, attempt))
@@ -269,6 +283,16 @@ struct Agent {
     private mutating func noteOverdue(_ id: Int, in step: inout AgentStep) {
         guard let call = calls[id] else { return }
         nodes.isSuspected = true
+        if let due = writes[id] {
+            // A slow node may still respond, so the write goes on unless it holds up a client.
+            let isInWay =
+                nodes.areHanging
+                || writes.related(to: due, in: nodes.home).contains { $0.duty == .awaited }
+            calls[id]?.dueAt = step.now + Self.holdGrace
+            guard isInWay, !mayStillArrive(call, at: step.now) else { return }
+            _ = close(id, in: &step)
+            return giveUp(id, call, nodes.cause, in: &step)
+        }
         let end = call.began + (call.hold ?? .zero) + Self.holdGrace
         guard case .client(.poll) = call.purpose, step.now >= end else {
             calls[id]?.dueAt = max(end, step.now + Self.patience)
@@ -283,13 +307,17 @@ struct Agent {
         }
     }
 
+    /// Before its deadline a write is not given up, because it could arrive behind its successor.
+    private func mayStillArrive(_ call: Call, at now: Instant) -> Bool {
+        call.deadline ?? .min > nodes.clocks.milliseconds(of: call.node, at: now)
+    }
+
     /// Takes the calls away from nodes that hang.
     private mutating func leave(_ hanging: Set<ServerAddress>, in step: inout AgentStep) {
         for id in calls.filter({ hanging.contains($0.value.node) }).keys.sorted() {
             guard let call = calls[id] else { continue }
             if case .probe = call.purpose { continue }
-            // Before its deadline, a write could still arrive behind its successor.
-            if call.deadline ?? 0 > nodes.clock.milliseconds(at: step.now) ?? 0 { continue }
+            if mayStillArrive(call, at: step.now) { continue }
             if !nodes.isOutage, nodes.next(after: call.tried) == nil { continue }
             _ = close(id, in: &step)
             nodes.isOutage ? giveUp(id, call, nodes.cause, in: &step) : send(id, call, in: &step)
@@ -299,11 +327,6 @@ struct Agent {
     private mutating func noteResponse(
         _ response: AgentResponse, of node: ServerAddress, in step: inout AgentStep
     ) {
-        if let began = nodes.outageBegan {
-            step.log(
-                "\(node) responds, after an outage of \((step.now - began) / TimeSpan.second) s")
-            noteReturnOfNodes()
-        }
         if response.statement == nil, !exchange(&hasMetOlderNode, with: true) {
             step.log(
                 "\(node) is a bilibili node or has a release before 2.0, so this program is a "

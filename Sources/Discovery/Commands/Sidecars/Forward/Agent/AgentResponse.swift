@@ -6,9 +6,9 @@ internal import DiscoveryWire
 /// A response as it goes to a client.
 struct AgentResponse: Sendable {
     enum Source {
-        /// A node that states so, or whose success or native envelope shows it.
+        /// A node that states so, or whose native envelope shows it.
         case node
-        /// An error without a statement, from an address that had an older node at the last probe.
+        /// Another success, or an error from an address that had an older node at the last probe.
         case probablyNode
         /// A proxy, a node that waits with an old store, or a node of another cluster.
         case stranger

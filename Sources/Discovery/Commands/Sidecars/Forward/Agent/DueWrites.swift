@@ -115,8 +115,15 @@ struct DueWrites {
         let underWay = all.count { $0.duty != .awaited && $0.isUnderWay }
         var room = includingKept ? Self.deliveriesMax - underWay : 0
         var ready: [DueWrite] = []
+        // Hundreds of replaced writes may wait for a lease, and each search takes all writes.
+        lazy var latest = Dictionary(
+            all.filter { $0.home.admits(home) }.map { ($0.write.service, $0.id) }
+        ) { $1 }
         for due in all where !due.isUnderWay && !due.waitsForLife {
             if due.duty != .awaited, room <= 0 || due.retryAt > now || !due.home.admits(home) {
+                continue
+            }
+            if due.duty == .kept, due.write.lease != nil, latest[due.write.service] != due.id {
                 continue
             }
             guard due.blockers(among: related(to: due, in: home)).isEmpty else { continue }

@@ -45,7 +45,9 @@ struct Reachability {
     /// The given addresses, and one learnt node while none of them responds.
     var failover: Failover<ServerAddress>
     var learnt: LearntNodes
-    private(set) var clock = NodeClock()
+    var clocks = NodeClocks()
+    /// That of the given address which has responded last.
+    private(set) var zone: String?
     var isSuspected = true
     /// The addresses whose last sign of a node had no statement.
     private(set) var olderNodes: Set<ServerAddress> = []
@@ -82,10 +84,13 @@ struct Reachability {
         if let statement = response.statement {
             return !statement.isWaiting && (isGiven || learnt.admits(statement)) ? .node : .stranger
         }
-        if isGiven, request.route == nil ? response.isSuccess : response.code != nil {
-            return .node
-        }
-        return olderNodes.contains(node) && !response.isUnable ? .probablyNode : .stranger
+        let (isOlder, succeeds) = (
+            olderNodes.contains(node), request.route == nil && response.isSuccess
+        )
+        if isGiven, response.code != nil || succeeds && isOlder { return .node }
+        // In an outage, the probes have just shown that a success is a proxy's own page.
+        let isLikely = succeeds ? isGiven && !isOutage : isOlder && !response.isUnable
+        return isLikely ? .probablyNode : .stranger
     }
 
     // MARK: Rounds
@@ -115,8 +120,10 @@ struct Reachability {
         if ended.responsive.isEmpty {
             state = .outage(since: outageBegan ?? now, hangs: !ended.hanging.isEmpty)
             failover.order.removeAll { [learnt] in !learnt.given.contains($0) }
-        } else if !ended.responsive.contains(failover.order[0]) {
-            use(ended.responsive.first(where: learnt.given.contains) ?? ended.responsive[0])
+        } else if upSince == nil || !ended.responsive.contains(failover.order[0]) {
+            use(
+                ended.responsive.first(where: learnt.given.contains) ?? ended.responsive[0], at: now
+            )
         }
         return ended.hanging
     }
@@ -163,14 +170,20 @@ struct Reachability {
         }
         if let statement {
             learnt.cluster = statement.cluster
-            clock.note(statement.clock, at: now)
+            clocks.note(statement.clock, of: node, at: now)
         }
-        let usesLearnt = failover.order.count > learnt.given.count
-        if upSince == nil || usesLearnt && learnt.given.contains(node) { use(node) }
-        state = .up(since: upSince ?? now)
+        // A learnt node gets its turn when a round has ended without a given address.
+        guard learnt.given.contains(node) else { return }
+        zone = statement?.zone ?? zone
+        // Otherwise the order stays: the user's first address may be the one in the own zone.
+        use(
+            isOutage || failover.order.count > learnt.given.count ? node : failover.order[0],
+            at: now)
     }
 
-    private mutating func use(_ node: ServerAddress) {
+    private mutating func use(_ node: ServerAddress, at now: Instant) {
+        state = .up(since: upSince ?? now)
+        if node == failover.order[0], failover.order.count == learnt.given.count { return }
         failover.order = [node] + failover.order.filter { $0 != node && learnt.given.contains($0) }
     }
 }

@@ -97,7 +97,8 @@ struct RememberedLists {
         let hasLists = response.isSuccess || response.isNotFound
         guard let statement = response.statement, !response.isDenied else {
             // After an older node's list, the remembered one would take the machine back.
-            guard hasLists || response.isDenied else { return }
+            let isOutdated = response.isDenied || hasLists && response.source == .node
+            guard isOutdated, response.source != .stranger else { return }
             return (kind.keys + kind.keys.map(\.forEverybody)).forEach { remove($0) }
         }
         guard hasLists || response.code == -304 else { return }
@@ -115,26 +116,27 @@ struct RememberedLists {
         }
     }
 
-    /// Unpacks and scans the body only if it has a list that is new.
+    /// Unpacks and scans the body only if it may have a list that is new.
     private mutating func take(
         _ response: AgentResponse, _ statement: NodeStatement, to poll: Poll, asked: Instant,
         at now: Instant
     ) {
         lazy var data = poll.outline(of: response)
         for app in poll.apps {
-            guard let key = app.key.map({ enter($0, statement, asked: asked, at: now) }),
-                let stated = statement.lists.first(where: { $0.app.elementsEqual(app.name.utf8) })
-            else { continue }
-            if let old = entries[key]?.list, old.version == stated.version,
-                old.content == stated.content
+            guard let asker = app.key else { continue }
+            let key = enter(asker, statement, asked: asked, at: now)
+            let stated = statement.lists.first { $0.app.elementsEqual(app.name.utf8) }
+            if let old = entries[key]?.list, old.version == stated?.version,
+                old.content == stated?.content
             {
                 confirm(key, at: now)
-            } else if let body = stated.content == .missing
-                ? SharedBody("") : data.flatMap({ poll.list(of: app, in: $0) })
+            } else if stated?.content == .missing {
+                let gone = RememberedList(
+                    response: AgentResponse(), version: 0, content: .missing, confirmed: now)
+                store(gone, for: key)
+            } else if stated != nil || statement.hasMoreLists, let data,
+                let list = poll.list(of: app, in: data, at: now)
             {
-                let list = RememberedList(
-                    response: AgentResponse(body: body), version: stated.version,
-                    content: stated.content, confirmed: now)
                 store(list, for: key)
             }
         }

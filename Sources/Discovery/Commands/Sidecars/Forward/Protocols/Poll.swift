@@ -40,12 +40,14 @@ struct Poll {
 
     /// The members of the result are the apps in a response.
     func outline(of response: AgentResponse) -> JSONOutline? {
-        JSONOutline(response.plainBytes, depth: isSingle ? 2 : 3)["data"]
+        JSONOutline(response.plainBytes, depth: isSingle ? 3 : 4)["data"]
     }
 
-    /// An app's list without its cursor, which only the node that has made it understands.
-    func list(of app: App, in data: JSONOutline) -> SharedBody? {
-        guard let list = isSingle ? data : data[app.name] else { return nil }
+    /// An app's whole list without its cursor, which only the node that has made it understands.
+    func list(of app: App, in data: JSONOutline, at now: Instant) -> RememberedList? {
+        guard let list = isSingle ? data : data[app.name], list["base"] == nil,
+            let version = list["latest_timestamp"]?.tree.integerIfAny
+        else { return nil }
         var bytes = [UInt8(ascii: "{")]
         bytes.reserveCapacity(list.bytes.count)
         for member in list.members where !member.has(name: "cursor") {
@@ -55,7 +57,15 @@ struct Poll {
             bytes += member.bytes
         }
         bytes.append(UInt8(ascii: "}"))
-        return SharedBody(taking: bytes, in: nil)
+        return RememberedList(
+            response: AgentResponse(body: SharedBody(taking: bytes, in: nil)), version: version,
+            content: Self.content(of: list), confirmed: now)
+    }
+
+    /// `list`: an outline with the zones, which are arrays.
+    static func content(of list: JSONOutline) -> NodeStatement.List.Content {
+        guard let zones = list["instances"]?.members else { return .missing }
+        return zones.allSatisfy { $0.bytes.elementsEqual("[]".utf8) } ? .empty : .filled
     }
 
     // MARK: From memory
