@@ -8,13 +8,13 @@ Reply = namedtuple("Reply", "status type body index")
 FRAMING = {"host", "content-length", "transfer-encoding", "connection"}
 
 
-def send(address, method, target, body=None, headers=None):
+def send(address, method, target, body=None, headers=None, timeout=20):
     """The body of the reply is parsed if it is JSON."""
     headers = {name: value for name, value in (headers or {}).items()
                if name.lower() not in FRAMING}
     if not isinstance(body, (str, type(None))):
         body = json.dumps(body)
-    link = http.client.HTTPConnection(address, timeout=20)
+    link = http.client.HTTPConnection(address, timeout=timeout)
     try:
         link.request(method, target, body.encode() if body else None, headers)
         reply = link.getresponse()
