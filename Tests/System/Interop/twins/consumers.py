@@ -67,6 +67,10 @@ class Consumer:
     def is_long_poll(self):
         return self.kind in ("native_poll", "consul_blocking")
 
+    def can_get(self, port, last_node_start):
+        """In a new cluster, a node sends no empty list for a timestamp from before its start."""
+        return port != EMPTY or self.kind != "native_poll" or self.version > last_node_start
+
     def run(self):
         with self.network.on(self.machine):
             while self.clock.sleep(2 * PAUSE):

@@ -3,7 +3,7 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from .plan import Step
+from .plan import TTL, Step
 from .providers import Provider
 
 
@@ -61,7 +61,10 @@ def of_outage(provider, begin, end, delivered):
     if before and before.is_start and acts[-1].is_start:
         yield Demand("it has restarted in an outage, and is missing", provider,
                      lambda it: it is not None, begin, delivered)
-    if acts[0].step is Step.START_ELSEWHERE and acts[-1].step is Step.CRASH:
+    # A registration keeps the state of its predecessor's TTL check, which may still pass.
+    may_inherit = (provider.role.kind == "consul-ttl" and before and before.step is Step.CRASH
+                   and begin - before.begin < 3 * TTL)
+    if acts[0].step is Step.START_ELSEWHERE and acts[-1].step is Step.CRASH and not may_inherit:
         port = acts[0].port
         yield Demand("it has started and crashed in an outage, and takes traffic", provider,
                      lambda it: not (it and it.port == port and it.takes_traffic), end)

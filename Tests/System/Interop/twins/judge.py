@@ -2,8 +2,16 @@
 import itertools
 import math
 
+from .calls import PATIENCE
 from .consumers import EMPTY
 from .demands import is_delivered
+
+# A kill of `forward` may lose the lists of so many seconds.
+UNSAVED = 2
+
+
+def overlaps(call, spans):
+    return any(begin <= call.end and call.begin <= end for begin, end in spans)
 
 
 def broken_demands(demands, readings):
@@ -20,9 +28,12 @@ def is_right(provider, reading):
     return is_delivered(provider.last_act(reading.begin), reading.records.get(provider.name))
 
 
-def worse_provider(behind, direct, readings, limit):
+def worse_provider(behind, direct, readings, flapping, limit):
     """For longer than `limit`, a node is wrong about a provider and right about its twin."""
     def is_worse(reading):
+        # Which twin gets through a link that is up for less than a second is chance.
+        if overlaps(reading, flapping):
+            return False
         acts = [each.last_act(reading.begin) for each in (behind, direct)]
         is_same_step = all(acts) and len({(act.step, act.life) for act in acts}) == 1
         return is_same_step and is_right(direct, reading) and not is_right(behind, reading)
@@ -34,24 +45,26 @@ def worse_provider(behind, direct, readings, limit):
                               f"about its twin, and has {first.records.get(behind.name)}")
 
 
-def missed_lists(behind, direct, restarts):
+def missed_lists(behind, direct, restarts, has_only_proxy):
     """While `forward` runs, a plain read always gets a list, and a long poll if its twin does."""
     def is_missed(read):
-        return read.port is None and not any(
-            begin <= read.end and read.begin <= end for begin, end in restarts)
+        return read.port is None and not overlaps(read, restarts)
 
     for missed, run in itertools.groupby(behind.reads, is_missed):
         reads = list(run)
         begin, end = reads[0].begin, reads[-1].end
-        if missed and (not behind.is_long_poll or any(
-                each.port is not None and begin <= each.begin and each.end <= end
-                for each in direct.reads)):
+        # A fault can hit one long poll and miss the twin's, and a proxy can give the read of
+        # either twin to a node that hangs. Then only a failed retry counts.
+        is_chance = behind.is_long_poll or has_only_proxy and reads[0].end - begin >= PATIENCE
+        is_twin_served = any(
+            each.port is not None and begin <= each.end <= end for each in direct.reads)
+        if missed and (not is_chance or len(reads) > 1 and is_twin_served):
             yield begin, f"{behind.kind} gets no list for {end - begin:.1f} s: {reads[0].failure}"
 
 
-def older_lists(consumer, spread):
+def older_lists(consumer, spread, kills):
     """`spread` says since when all nodes have had each generation. Until then, they can differ."""
-    seen = 0
+    seen, first = 0, None
     for read in consumer.reads:
         if read.port is None:
             continue
@@ -60,6 +73,9 @@ def older_lists(consumer, spread):
             # Empty lists are alike, so this is the first that would be no step back.
             generation = seen + seen % 2
             generation -= 2 * (generation > read.newest)
-        if generation < seen and read.begin > spread.get(seen, math.inf):
+        is_unsaved = any(first.begin <= kill <= min(first.end + UNSAVED, read.end)
+                         for kill in kills if first)
+        if generation < seen and read.begin > spread.get(seen, math.inf) and not is_unsaved:
             yield read.end, f"{consumer.kind} gets generation {generation} after {seen}"
-        seen = generation
+        if generation != seen:
+            seen, first = generation, read

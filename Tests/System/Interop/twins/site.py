@@ -3,6 +3,7 @@ import json
 import os
 import signal
 import socket
+import time
 
 from cast import NODE_PORT, SUBNET, ip_of
 from network import Network
@@ -57,7 +58,7 @@ class Site:
         self.launcher = Launcher(os.environ["DISCOVERY_PROGRAM"], self.network, logs)
         self.proxy_socket, self.proxy_map = disk / "proxy.socket", disk / "proxy.map"
         self.addresses = [address_of(host) for host in plan.addresses]
-        self.processes, self.faults = {}, Faults()
+        self.processes, self.faults, self.last_node_start = {}, Faults(), 0
 
     def start(self):
         self.apply(Faults())
@@ -71,6 +72,7 @@ class Site:
         settings.write_text(NODE_SETTINGS.format(
             seeds=json.dumps([address_of(node) for node in NODES]), zone=ZONE, name=name, env=ENV,
             address=address_of(name), proxy=ip_of(PROXY), subnet=SUBNET, store=self.disk / name))
+        self.last_node_start = time.time_ns()
         self.processes[name] = self.launcher.start(name, name, "serve", "--config", str(settings))
 
     def start_proxy(self):

@@ -42,8 +42,10 @@ class Stage:
             for machine in MACHINES}
         self.behind = list(self.providers[BEHIND].values())
         self.demands, self.violations, self.timeline = [], [], []
-        # When `forward` did not run, and since when all nodes have had each generation of the feed.
-        self.restarts, self.spread = [], {}
+        # From when to when links flapped and `forward` did not run, and when it was killed.
+        self.flapping, self.restarts, self.kills = [], [], []
+        # Since when all nodes have had each generation of the feed.
+        self.spread = {}
         # The seconds from each return of a node until the writes were there.
         self.deliveries = []
 
@@ -111,6 +113,8 @@ class Stage:
         if episode.is_outage:
             self.outlast_reports(begin)
         end = self.clock.now()
+        if episode.flaps:
+            self.flapping.append((begin, end))
         if episode.is_outage or episode.flaps:
             self.apply(episode.remainder)
             self.require(self.site.closed_paths)
@@ -171,6 +175,8 @@ class Stage:
         begin = self.clock.now()
         self.note(f"forward is {'killed' if is_kill else 'stopped'}")
         self.site.end("forward", signal.SIGKILL if is_kill else signal.SIGTERM)
+        if is_kill:
+            self.kills.append(self.clock.now())
         self.start_forward()
         self.restarts.append((begin, self.clock.now()))
         self.note("forward listens")
@@ -195,7 +201,8 @@ class Stage:
             is_early = self.clock.now() < self.spread[self.feed.generation] + 1
             return [f"{behind.kind} has port {behind.port}, and its twin {direct.port}"
                     for behind, direct in zip(*self.consumers.values())
-                    if behind.port != port and (is_early or direct.port == port)]
+                    if behind.port != port and (is_early or direct.port == port)
+                    and behind.can_get(port, self.site.last_node_start)]
 
         self.expect("an old list", outdated, NEWS)
 
@@ -206,8 +213,8 @@ class Stage:
         found = self.violations + list(judge.broken_demands(self.demands, sum(by_node, [])))
         for role, each in itertools.product(self.plan.roles, by_node):
             twins = (self.providers[machine][role] for machine in MACHINES)
-            found += judge.worse_provider(*twins, each, DELIVERY)
+            found += judge.worse_provider(*twins, each, self.flapping, DELIVERY)
         for behind, direct in zip(*self.consumers.values()):
-            found += judge.missed_lists(behind, direct, self.restarts)
-            found += judge.older_lists(behind, self.spread)
+            found += judge.missed_lists(behind, direct, self.restarts, self.plan.layout == "proxy")
+            found += judge.older_lists(behind, self.spread, self.kills)
         return sorted(found)
