@@ -1,9 +1,12 @@
 """`discovery forward` on a machine that is cut off from all nodes, and its clients.
 
-During the cut, a Consul client reads and writes, and never repeats a write. Two programs with a
-lease start, and only one of them lives to send a heartbeat.
+During the cut, programs read, start, restart and die. No program repeats a write, so the nodes get
+only what `forward` delivers.
 """
+import contextlib
 import itertools
+import json
+import socket
 from typing import Any
 
 from cast import NODE_PORT, NODES, SHARED_MACHINES, ip_of, zone_of
@@ -15,6 +18,10 @@ from web import Connection, Refused, native_path
 
 APP = "behind-agent"
 PORT = 8500
+# The lease and the TTL. They outlast the round, so that no wrong write expires unseen.
+LIFETIME = "1h"
+# The port of the programs that do not listen.
+CLOSED_PORT = 80
 # Longer than `forward` waits for a node.
 LEAST_CUT = 12
 # A node with one of these may lose a write, or carry it out long after the next one.
@@ -32,13 +39,21 @@ def occasion(plan: Plan) -> tuple[Fault, str, str] | None:
         and fault.end - fault.begin >= LEAST_CUT), None)
 
 
+def id_of(name: str) -> str:
+    """Consul's ID for an instance of the native API."""
+    return f"{APP}:{name}"
+
+
 class Agent:
     def __init__(self, launcher: Launcher, clock: Clock, cut: Fault, machine: str,
                  node: str) -> None:
-        self.network, self.clock, self.cut, self.machine = launcher.network, clock, cut, machine
-        self.wanted: set[str] = set()
+        self.network, self.clock, self.cut = launcher.network, clock, cut
+        self.machine, self.node = machine, node
+        # The ports by Consul's IDs.
+        self.wanted: dict[str, int] = {}
+        self.listeners: dict[str, socket.socket] = {}
         self.faults: list[str] = []
-        self.has_lease = False
+        self.has_played = False
         launcher.start(machine, "agent", "forward", "--listen", f"127.0.0.1:{PORT}",
                        "--server", f"{ip_of(node)}:{NODE_PORT}",
                        "--state", str(launcher.folder / "agent"))
@@ -48,53 +63,96 @@ class Agent:
             return Connection(self.machine, 60, over_loopback=True, port=PORT).json(
                 method, path, body)
 
-    def write(self, path: str, body: object = None) -> None:
-        self.call("PUT", f"/v1/agent/service/{path}", body)
-
-    def lease(self, route: str, name: str) -> int:
-        """The code of a native write."""
-        path = native_path(route, appid=APP, zone=zone_of(self.machine), hostname=name, status=1,
-                           addrs=f"http://{name}.invalid")
-        return int(self.call("POST", path)["code"])
-
     def read(self, app: str = APP) -> set[str] | None:
         try:
             return {each["ServiceID"] for each in self.call("GET", f"/v1/catalog/service/{app}")}
         except Refused:
             return None
 
-    def register(self, name: str) -> None:
-        self.write("register", {"ID": name, "Name": APP, "Address": f"{name}.invalid", "Port": 80})
-        self.wanted.add(name)
+    def register(self, name: str, **fields: object) -> None:
+        self.call("PUT", "/v1/agent/service/register", {
+            "ID": name, "Name": APP, "Address": f"{name}.invalid", "Port": CLOSED_PORT, **fields})
+        self.wanted[name] = CLOSED_PORT
 
     def deregister(self, name: str) -> None:
-        self.write(f"deregister/{name}")
-        self.wanted.remove(name)
+        self.call("PUT", f"/v1/agent/service/deregister/{name}")
+        del self.wanted[name]
+
+    def native(self, route: str, name: str, **parameters: object) -> None:
+        path = native_path(route, appid=APP, zone=zone_of(self.machine), hostname=name,
+                           **parameters)
+        if code := self.call("POST", path)["code"]:
+            raise Refused(f"the agent gives {code} to the {route} of {name}")
+
+    def lease(self, name: str, host: str, port: int) -> None:
+        self.native("register", name, status=1, addrs=f"http://{host}:{port}",
+                    metadata=json.dumps({"discovery.lease": LIFETIME}))
+        self.wanted[id_of(name)] = port
+
+    def start(self, name: str) -> None:
+        """A provider with a lease listens on a new port, and sends no heartbeat."""
+        with self.network.on(self.machine):
+            self.listeners[name] = socket.create_server(("", 0))
+        self.lease(name, ip_of(self.machine), self.listeners[name].getsockname()[1])
+
+    def end(self, name: str) -> None:
+        self.listeners.pop(name).close()
+        del self.wanted[id_of(name)]
 
     def set_up(self) -> list[str]:
         self.register("old")
-        return self.unsettled() + ([] if self.read() == {"old"} else ["the agent lacks its list"])
+        if id_of("restarted") not in self.wanted:
+            self.start("restarted")
+        is_remembered = self.read() == set(self.wanted)
+        return self.unsettled() + ([] if is_remembered else ["the agent lacks its list"])
 
     def play(self) -> None:
         if not self.clock.sleep(self.cut.begin + 1 - self.clock.now()):
             return
-        if (lists := [self.read(), self.read("unseen")]) != [{"old"}, None]:
+        if (lists := [self.read(), self.read("unseen")]) != [set(self.wanted), None]:
             self.faults.append(f"in the cut, the agent gives {lists}")
+        self.play_services()
+        self.play_leases()
+        self.has_played = True
+        self.watch(id_of("restarted"))
+
+    def play_services(self) -> None:
         self.register("brief")
         self.deregister("old")
         self.register("new")
         self.deregister("brief")
-        if (codes := [self.lease("register", name) for name in ("alive", "dead")]) != [0, 0]:
-            self.faults.append(f"in the cut, registrations with a lease get {codes}")
-        self.has_lease = True
-        self.wanted.add(f"{APP}:alive")
+        self.register("reporting", Check={"TTL": LIFETIME})
+        self.call("PUT", "/v1/agent/check/pass/service:reporting")
+
+    def play_leases(self) -> None:
+        self.start("listening")
+        self.lease("beating", "beating.invalid", CLOSED_PORT)
+        self.native("cancel", "restarted")
+        self.end("restarted")
+        self.start("restarted")
+        # This comes last, so that no other provider is given its port.
+        self.start("dead")
+        self.end("dead")
+
+    def watch(self, name: str) -> None:
+        """The agent's node must have the instance all the time, until it has the new port."""
+        while self.clock.sleep(0.1):
+            with contextlib.suppress(OSError, Refused):
+                port = self.ports(self.node).get(name)
+                if port is None:
+                    self.faults.append(f"{self.node} lacks {name} at {self.clock.now():.1f}")
+                if port in (None, self.wanted[name]):
+                    return
 
     def unsettled(self) -> list[str]:
-        if self.has_lease and self.lease("renew", "alive") == -404:
-            self.lease("register", "alive")
-        return self.faults + [f"{node} has {held} behind the agent, and not {self.wanted}"
-                              for node in NODES if (held := self.held(node)) != self.wanted]
+        left = list(self.faults)
+        if self.has_played:
+            self.native("renew", "beating")
+            left += [f"{node} lacks the TTL report behind the agent" for node in NODES
+                     if "reporting" not in self.ports(node, "?passing")]
+        return left + [f"{node} has {held} behind the agent, and not {self.wanted}"
+                       for node in NODES if (held := self.ports(node)) != self.wanted]
 
-    def held(self, node: str) -> set[str]:
-        services = Connection(node, 1).json("GET", f"/v1/health/service/{APP}")
-        return {each["Service"]["ID"] for each in services}
+    def ports(self, node: str, query: str = "") -> dict[str, int]:
+        services = Connection(node, 1).json("GET", f"/v1/health/service/{APP}{query}")
+        return {each["Service"]["ID"]: each["Service"]["Port"] for each in services}
