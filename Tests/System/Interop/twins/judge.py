@@ -2,7 +2,6 @@
 import itertools
 import math
 
-from .calls import PATIENCE
 from .consumers import EMPTY
 from .demands import is_delivered
 
@@ -45,7 +44,7 @@ def worse_provider(behind, direct, readings, flapping, limit):
                               f"about its twin, and has {first.records.get(behind.name)}")
 
 
-def missed_lists(behind, direct, restarts, has_only_proxy):
+def missed_lists(behind, direct, restarts):
     """While `forward` runs, a plain read always gets a list, and a long poll if its twin does."""
     def is_missed(read):
         return read.port is None and not overlaps(read, restarts)
@@ -53,12 +52,10 @@ def missed_lists(behind, direct, restarts, has_only_proxy):
     for missed, run in itertools.groupby(behind.reads, is_missed):
         reads = list(run)
         begin, end = reads[0].begin, reads[-1].end
-        # A fault can hit one long poll and miss the twin's, and a proxy can give the read of
-        # either twin to a node that hangs. Then only a failed retry counts.
-        is_chance = behind.is_long_poll or has_only_proxy and reads[0].end - begin >= PATIENCE
         is_twin_served = any(
             each.port is not None and begin <= each.end <= end for each in direct.reads)
-        if missed and (not is_chance or len(reads) > 1 and is_twin_served):
+        # A fault can hit one long poll and miss the twin's, so only a failed retry counts.
+        if missed and (not behind.is_long_poll or len(reads) > 1 and is_twin_served):
             yield begin, f"{behind.kind} gets no list for {end - begin:.1f} s: {reads[0].failure}"
 
 

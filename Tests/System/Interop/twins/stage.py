@@ -215,6 +215,6 @@ class Stage:
             twins = (self.providers[machine][role] for machine in MACHINES)
             found += judge.worse_provider(*twins, each, self.flapping, DELIVERY)
         for behind, direct in zip(*self.consumers.values()):
-            found += judge.missed_lists(behind, direct, self.restarts, self.plan.layout == "proxy")
+            found += judge.missed_lists(behind, direct, self.restarts)
             found += judge.older_lists(behind, self.spread, self.kills)
         return sorted(found)
