@@ -27,11 +27,11 @@ def is_right(provider, reading):
     return is_delivered(provider.last_act(reading.begin), reading.records.get(provider.name))
 
 
-def worse_provider(behind, direct, readings, flapping, limit):
+def worse_provider(behind, direct, readings, outages, limit):
     """For longer than `limit`, a node is wrong about a provider and right about its twin."""
     def is_worse(reading):
-        # Which twin gets through a link that is up for less than a second is chance.
-        if overlaps(reading, flapping):
+        # Without a lasting path to a node, a twin is right only by chance.
+        if overlaps(reading, outages):
             return False
         acts = [each.last_act(reading.begin) for each in (behind, direct)]
         is_same_step = all(acts) and len({(act.step, act.life) for act in acts}) == 1

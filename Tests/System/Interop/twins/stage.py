@@ -42,8 +42,10 @@ class Stage:
             for machine in MACHINES}
         self.behind = list(self.providers[BEHIND].values())
         self.demands, self.violations, self.timeline = [], [], []
-        # From when to when links flapped and `forward` did not run, and when it was killed.
-        self.flapping, self.restarts, self.kills = [], [], []
+        # From when to when no path to a node lasted.
+        self.outages = []
+        # From when to when `forward` did not run, and when it was killed.
+        self.restarts, self.kills = [], []
         # Since when all nodes have had each generation of the feed.
         self.spread = {}
         # The seconds from each return of a node until the writes were there.
@@ -113,9 +115,8 @@ class Stage:
         if episode.is_outage:
             self.outlast_reports(begin)
         end = self.clock.now()
-        if episode.flaps:
-            self.flapping.append((begin, end))
         if episode.is_outage or episode.flaps:
+            self.outages.append((begin, end))
             self.apply(episode.remainder)
             self.require(self.site.closed_paths)
             self.note("a node has returned")
@@ -213,7 +214,7 @@ class Stage:
         found = self.violations + list(judge.broken_demands(self.demands, sum(by_node, [])))
         for role, each in itertools.product(self.plan.roles, by_node):
             twins = (self.providers[machine][role] for machine in MACHINES)
-            found += judge.worse_provider(*twins, each, self.flapping, DELIVERY)
+            found += judge.worse_provider(*twins, each, self.outages, DELIVERY)
         for behind, direct in zip(*self.consumers.values()):
             found += judge.missed_lists(behind, direct, self.restarts)
             found += judge.older_lists(behind, self.spread, self.kills)
