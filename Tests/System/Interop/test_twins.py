@@ -10,8 +10,8 @@ from support import ROOT, needs
 
 pytestmark = needs("haproxy", "nft")
 
-# Three seeds in a row have all layouts.
-SEEDS = [int(seed) for seed in os.environ.get("TWINS_SEEDS", "3 4 5").split()]
+# One seed for each layout. In each, a write that is given up at a frozen node could arrive late.
+SEEDS = [int(seed) for seed in os.environ.get("TWINS_SEEDS", "5 7 18").split()]
 ROUNDS = int(os.environ.get("TWINS_ROUNDS", 1))
 # A history mostly waits.
 SIDE_BY_SIDE = 3
