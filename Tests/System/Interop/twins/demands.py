@@ -44,10 +44,13 @@ class Demand:
         return self.begin, next(later, math.inf)
 
 
-def of_calm(provider, begin, end):
+def of_calm(provider, begin, end, delivery):
     """All nodes have had the provider's last write since `begin`, and no fault until `end`."""
     act = provider.last_act()
     yield Demand("its last write is undone", provider, lambda it: is_recorded(act, it), begin)
+    if provider.role.kind == "consul-ttl":
+        # A TTL that has survived the fault can still run out before the next report is due.
+        begin += delivery
     yield Demand("it loses its traffic without a fault", provider,
                  lambda it: is_delivered(act, it), begin, end)
 

@@ -150,7 +150,7 @@ class Stage:
         self.await_news()
         self.clock.sleep(changed + seconds - self.clock.now())
         for provider in self.behind:
-            self.demands += demands.of_calm(provider, begin, self.clock.now())
+            self.demands += demands.of_calm(provider, begin, self.clock.now(), DELIVERY)
 
     def apply(self, faults):
         if faults != self.site.faults:
