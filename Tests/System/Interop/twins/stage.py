@@ -212,9 +212,11 @@ class Stage:
         self.clock.ended.set()
         by_node = [list(each) for each in self.readings.by_node.values()]
         found = self.violations + list(judge.broken_demands(self.demands, sum(by_node, [])))
+        # A lone proxy can give either twin's write to a node that hangs, until the client gives up.
+        lag = DELIVERY + PATIENCE * (self.plan.layout == "proxy")
         for role, each in itertools.product(self.plan.roles, by_node):
             twins = (self.providers[machine][role] for machine in MACHINES)
-            found += judge.worse_provider(*twins, each, self.outages, DELIVERY)
+            found += judge.worse_provider(*twins, each, self.outages, lag)
         for behind, direct in zip(*self.consumers.values()):
             found += judge.missed_lists(behind, direct, self.restarts)
             found += judge.older_lists(behind, self.spread, self.kills)
