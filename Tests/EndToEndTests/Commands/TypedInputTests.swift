@@ -45,7 +45,7 @@ extension SideBySideTests {
             let forwarder = try ForwarderProcess(to: [server])
             _ = try HTTPClient(port: forwarder.port).exchange(HTTPRequest.get("/discovery/nodes"))
             #expect(
-                node.requests.map(\.path)
+                node.requests.map(\.path).filter { !$0.hasPrefix(prefix + "/discovery/fetch") }
                     == [String](repeating: prefix + "/discovery/nodes", count: 2))
         }
 

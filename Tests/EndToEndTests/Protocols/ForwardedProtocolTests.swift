@@ -141,8 +141,11 @@ extension SideBySideTests {
             #expect(try reply.status == 200 && guarded.node.hostnames().count == 1)
         }
 
-        @Test(arguments: ["/v1/agent/check/fail/web", "/eureka/apps/WEB/a/status?value=DOWN"])
-        func `without a node a write fails by its status`(target: String) throws {
+        @Test(arguments: [
+            "/v1/agent/service/deregister/web", "/eureka/apps/WEB/a/status?value=DOWN",
+        ])
+        func `without a node and a state folder a write fails by its status`(target: String) throws
+        {
             let node = try NodeProcess()
             let forwarder = try ForwarderProcess(to: [node.clientAddress])
             #expect(node.stop() == .exited(0))

@@ -114,13 +114,17 @@ struct AgentWriteTests {
         #expect(deliveredPaths().last { $0.hasPrefix("service/") } == "service/register")
     }
 
-    @Test func `a slow write is sent once, and holds up no successor beyond its deadline`() {
+    @Test
+    func `a slow write goes on at the last address, and holds up no successor beyond its deadline`()
+    {
         world.registry = { _ in nil }
         let (slow, stuck) = (register("slow"), world.put("service/deregister/web"))
         register("web")
         world.wait(seconds: 4)
         world.registry = { _ in AgentResponse() }
         #expect(slow.response == nil && stuck.response?.status == 200)
+        #expect(
+            world.calls.values.contains { $0.node == 1 && $0.request.body.ends(with: #"slow"}"#) })
         #expect(deliveredPaths() == ["service/register", "service/register"] && world.disk.isEmpty)
     }
 

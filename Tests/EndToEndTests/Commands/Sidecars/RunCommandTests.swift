@@ -133,6 +133,7 @@ extension SideBySideTests {
             let seen = Mutex<[String]>([])
             let flag = folder.path(of: "flag")
             node.answer { request in
+                if request.path.contains("infra.discovery") { return nil }
                 let isStopped = FileManager.default.fileExists(atPath: flag)
                 seen.withLock { $0.append("\(request.route) \(isStopped)") }
                 return nil

@@ -284,14 +284,17 @@ struct Agent {
         guard let call = calls[id] else { return }
         nodes.isSuspected = true
         if let due = writes[id] {
-            // A slow node may still respond, so the write goes on unless it holds up a client.
+            // A slow node may still respond, so the last address keeps a write that holds up no
+            // other client.
             let isInWay =
                 nodes.areHanging
                 || writes.related(to: due, in: nodes.home).contains { $0.duty == .awaited }
             calls[id]?.dueAt = step.now + Self.holdGrace
-            guard isInWay, !mayStillArrive(call, at: step.now) else { return }
+            guard isInWay || nodes.next(after: call.tried) != nil,
+                !mayStillArrive(call, at: step.now)
+            else { return }
             _ = close(id, in: &step)
-            return giveUp(id, call, nodes.cause, in: &step)
+            return isInWay ? giveUp(id, call, nodes.cause, in: &step) : send(id, call, in: &step)
         }
         let end = call.began + (call.hold ?? .zero) + Self.holdGrace
         guard case .client(.poll) = call.purpose, step.now >= end else {
