@@ -103,9 +103,10 @@ extension Agent {
                 nodes.areHanging
                 || writes.related(to: due, in: nodes.home).contains { $0.duty == .awaited }
             calls[id]?.dueAt = step.now + Self.holdGrace
-            guard isInWay || nodes.next(after: call.tried) != nil,
-                !mayStillArrive(call, at: step.now)
-            else { return }
+            let hasOther =
+                nodes.lastResponse > call.began + Self.patience
+                && nodes.next(after: call.tried) != nil
+            guard isInWay || hasOther, !mayStillArrive(call, at: step.now) else { return }
             _ = close(id, in: &step)
             return isInWay ? giveUp(id, call, nodes.cause, in: &step) : send(id, call, in: &step)
         }

@@ -48,6 +48,7 @@ struct Reachability {
     var clocks = NodeClocks()
     /// That of the given address which has responded last.
     private(set) var zone: String?
+    private(set) var lastResponse = Instant.longAgo
     var isSuspected = true
     /// The addresses whose last sign of a node had no statement.
     private(set) var olderNodes: Set<ServerAddress> = []
@@ -160,6 +161,7 @@ struct Reachability {
 
     mutating func noteResponse(of node: ServerAddress, _ statement: NodeStatement?, at now: Instant)
     {
+        lastResponse = now
         if round?.hanging.remove(node) != nil || round?.responsive.contains(node) == false {
             round?.responsive.append(node)
         }
