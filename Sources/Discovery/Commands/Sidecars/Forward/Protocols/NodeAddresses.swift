@@ -47,17 +47,18 @@ enum NodeAddresses {
             return
         }
         var bytes = response.plainBytes
-        let isMap = route == .polls || route == .fetchs
-        let data = JSONOutline(bytes, depth: isMap ? 2 : 1)["data"]
-        guard let part = isMap ? data?[app] : data else { return }
-        let nodes = replace(in: part.tree, by: request.host, isList: route == .nodes).json
-        let (before, after) = (bytes[..<part.bytes.startIndex], bytes[part.bytes.endIndex...])
-        bytes = []
-        bytes.reserveCapacity(before.count + nodes.utf8.count + after.count)
-        bytes += before
-        bytes += nodes.utf8
-        bytes += after
+        guard let (range, tree) = part(aboutNodesIn: bytes, of: route) else { return }
+        let nodes = replace(in: tree, by: request.host, isList: route == .nodes)
+        bytes.replaceSubrange(range, with: nodes.json.utf8)
         response.replaceBody(by: bytes)
+    }
+
+    /// The result shares no bytes with the body, which can then be changed without a copy.
+    private static func part(aboutNodesIn body: [UInt8], of route: Route) -> (Range<Int>, JSONTree)?
+    {
+        let isMap = route == .polls || route == .fetchs
+        let data = JSONOutline(body, depth: isMap ? 2 : 1)["data"]
+        return (isMap ? data?[app] : data).map { ($0.bytes.indices, $0.tree) }
     }
 
     /// No client looks for nodes in `fetch/all`.
