@@ -20,7 +20,7 @@ struct PendingRequest {
     var sequel: Sequel?
 }
 
-/// Who would get the same response through the same proxy.
+/// The clients behind one proxy for which a response holds.
 enum StatementAudience { case everybody, caller }
 
 /// The pending requests of one loop.

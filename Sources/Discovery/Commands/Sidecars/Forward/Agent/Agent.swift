@@ -104,7 +104,7 @@ struct Agent {
         }
     }
 
-    /// Whoever has sent it, a client has to learn that it is denied, or has to register again.
+    /// A denial, and a heartbeat's 404, are final even from a proxy: the client has to act on them.
     private func isFinal(_ response: AgentResponse, to id: Int, _ call: Call) -> Bool {
         if response.source != .stranger { return !response.isUnable }
         if response.statement != nil { return false }

@@ -55,7 +55,7 @@ struct DueWrite {
             && request.query["token"] == other.request.query["token"]
     }
 
-    /// Those of the related writes that this one waits for. A replaced write waits for its
+    /// The related writes that hold this write back. A replaced write waits for its
     /// successor, and nothing waits for a replaced write, so there is no cycle.
     func blockers(among related: [DueWrite]) -> [DueWrite] {
         if let other = related.first(where: { $0.isUnderWay || $0.replaces(self) }) {

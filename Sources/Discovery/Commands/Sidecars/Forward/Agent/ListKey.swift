@@ -20,7 +20,7 @@ struct ListKey: Hashable, Sendable {
         _ path: some StringProtocol, _ query: AgentRequest.Pairs, of request: AgentRequest,
         dialect: String? = nil, accept: String? = nil
     ) {
-        // Of most parameters the first value counts, but tags are a set.
+        // Tags are a set. Other parameters keep their order, because the first value counts.
         let pairs = query.sorted { $0.name < $1.name || $0.name == "tag" && $0 < $1 }
         target = pairs.isEmpty ? String(path) : "\(path)?\(FormText.join(pairs))"
         (headers, audience) = (request.tokens, .client(request.client))
