@@ -109,6 +109,21 @@ import Testing
         #expect(evicted(test).map(\.host) == ["dead"])
     }
 
+    /// Defect: a load test's abandoned instances kept a dead instance of production for an hour.
+    @Test(arguments: [2, 59])
+    func `another env's self-preservation and evictions delay no eviction`(minutes: Int) {
+        let test = TestNode()
+        for host in 0..<100 { _ = test.register("h\(host)", env: "load") }
+        test.wait(minutes * TimeSpan.minute)
+        for host in 0..<10 { _ = test.register("h\(host)") }
+        for _ in 0..<3 {
+            test.wait(30 * TimeSpan.second)
+            for host in 1..<10 { _ = test.renew("h\(host)") }
+        }
+        test.wait(TimeSpan.second)
+        #expect(test.hosts().count == 9 && test.hosts(env: "load").count > 50)
+    }
+
     @Test func `when all heartbeats stop, evictions wait an hour, then run at 15 % a minute`() {
         let test = TestNode()
         for host in 0..<100 { _ = test.register("h\(host)") }
@@ -267,7 +282,7 @@ import Testing
         test.step(batch)
         test.wait(100 * TimeSpan.second)
         let zones = test.notes.compactMap { note -> String? in
-            if case .protectionEntered(.zone(let name), _, _, _) = note { name } else { nil }
+            if case .protectionEntered(let scope, _, _, _) = note { scope.zone } else { nil }
         }
         #expect(zones == ["(other zones)"])
     }

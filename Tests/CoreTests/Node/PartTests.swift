@@ -37,9 +37,8 @@ private func registry(_ hosts: String..., upSince: [TimeSpan] = []) -> Registry 
 
 private func leases(slots: UInt32) -> Leases {
     var leases = Leases(settings: NodeSettings(), now: instant(0))
-    let zone = Array("z".utf8)
     for slot in 0..<slots {
-        leases.grant(Slot(slot), zone: zone.span, at: instant(0), isHere: true)
+        leases.grant(Slot(slot), of: key("h\(slot)"), at: instant(0), isHere: true)
     }
     return leases
 }

@@ -1,6 +1,8 @@
 extension Leases {
     /// Entries of instances that may be evicted, outdated ones among them. For tests.
-    var lapseCount: Int { zones.reduce(expired.count + unprotected.count) { $0 + $1.lapsed.count } }
+    var lapseCount: Int {
+        zones.reduce(unprotected.count) { $0 + $1.lapsed.count + $1.expired.count }
+    }
 
     /// Checks the running counts by counting the leases again. For tests and debug builds.
     func checkInvariants() {
@@ -20,9 +22,14 @@ extension Leases {
                 wheel.isScheduled(UInt32(slot)) == (lease.state != .expired),
                 "a lease is in the wheel until it has expired")
         }
-        precondition(all == overall.counts.all, "renewals miscounted")
+        func sum(_ part: (SelfPreservation.Counts) -> SelfPreservation.Numbers) -> (Int, Int) {
+            envs.map { part($0.guardState.counts) }
+                .reduce((0, 0)) { ($0.0 + $1.expected, $0.1 + $1.overdue) }
+        }
+        precondition(sum(\.all) == (all.expected, all.overdue), "renewals miscounted")
         precondition(
-            neverRenewed == overall.counts.neverRenewed, "instances that never renewed miscounted")
+            sum(\.neverRenewed) == (neverRenewed.expected, neverRenewed.overdue),
+            "instances that never renewed miscounted")
         let held = leases.filter { $0.state != .none }
         precondition(held.count { $0.state != .fresh } == lateCount, "late leases miscounted")
         precondition(zones.reduce(0) { $0 + $1.count } == held.count, "members miscounted")

@@ -5,7 +5,7 @@ extension Leases {
     func isOverdue(_ slot: Slot) -> Bool { self[slot].state.rawValue >= State.overdue.rawValue }
 
     /// See `Node.placeLease`.
-    func zone(of slot: Slot) -> [UInt8] { zoneNumbers[Int(self[slot].zone)] }
+    func zone(of slot: Slot) -> [UInt8] { zones[Int(self[slot].zone)].name }
 
     /// The time up to which this node knows the heartbeats of the instance. A client whose last
     /// heartbeat came here may have gone back to a node of its zone.
@@ -18,7 +18,7 @@ extension Leases {
     /// The leases that are overdue only as long as the zone's queries are unanswered. During a gap,
     /// `Lease.lateness` does not tell them apart.
     func behindHorizon(in zone: Int) -> SelfPreservation.Counts {
-        let lags = stability.horizons.contains { $0.zone == zoneNumbers[zone] }
+        let lags = stability.horizons.contains { $0.zone == zones[zone].name }
         return lags && stability.gap == nil ? zones[zone].unproven : SelfPreservation.Counts()
     }
 
@@ -49,7 +49,13 @@ extension Leases {
     /// The permanent instances that no client renews, in ascending order.
     var unrenewed: [Slot] { permanents.filter { self[$0].state == .none }.sorted() }
 
-    var isSelfPreserving: Bool { overall.isProtected || isAnyZoneProtected }
+    /// The sums over all envs.
+    var significant: SelfPreservation.Numbers {
+        let all = envs.map(\.guardState.counts.significant)
+        return .init(
+            expected: all.reduce(0) { $0 + $1.expected }, overdue: all.reduce(0) { $0 + $1.overdue }
+        )
+    }
 
     /// How long after a renewal the lease is looked at.
     func firstLook(at slot: Slot) -> TimeSpan {

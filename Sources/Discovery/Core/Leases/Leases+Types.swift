@@ -36,7 +36,20 @@ extension Leases {
         let renewed: Instant
     }
 
+    /// Each env is counted by itself, so that a test's abandoned instances keep no other dead one.
+    struct Env {
+        let name: String
+        var zoneCount = 0
+        var guardState = SelfPreservation.State()
+        var budget: EvictionBudget
+        /// After a self-preservation, the last clients have until then to renew.
+        var graceEnd = Instant.min
+    }
+
+    /// The leases of one env in one zone.
     struct Zone {
+        var name: [UInt8] = []
+        var env = 0
         /// Instances, exempt ones among them.
         var count = 0
         var guardState = SelfPreservation.State()
@@ -44,6 +57,8 @@ extension Leases {
         var unproven = SelfPreservation.Counts()
         /// The instances that may be evicted, in the order in which their leases ended.
         var lapsed = Queue<Lapse>()
+        /// The same for those whose self-preservation has lasted up to the ceiling.
+        var expired = Queue<Lapse>()
         /// The zone is in `troubled`.
         var isTroubled = false
     }

@@ -16,13 +16,13 @@ struct Leases {
     /// By slot, for the instances that declare a lease of their own. Never walked.
     private(set) var lengths: [Slot: TimeSpan] = [:]
     private(set) var zones: [Zone] = []
-    private(set) var zoneNumbers = ZoneNumbers()
+    private var zoneNumbers = ScopeNumbers()
+    private(set) var envs: [Env] = []
+    private var envNumbers = ScopeNumbers()
     /// Zones with overdue instances, and zones that are still protected. A check looks only at
     /// these, however many zones there are.
     private var troubled: [UInt32] = []
-    private(set) var overall = SelfPreservation.State()
-    private(set) var isAnyZoneProtected = false
-    private(set) var expired = Queue<Lapse>()
+    private(set) var isSelfPreserving = false
     /// Exempt instances whose lease is over.
     private(set) var unprotected = Queue<Lapse>()
     /// Leases that are not `fresh`, exempt ones too.
@@ -31,7 +31,6 @@ struct Leases {
     private(set) var overdue = SlotDigests()
     /// Grades all leases anew after a gap.
     private var regrading = Sweep()
-    private var budget: EvictionBudget
     /// Leases that are over, `expired` ones among them.
     private(set) var lapsedCount = 0
     private var lastCheck: Instant
@@ -59,7 +58,6 @@ struct Leases {
         self.settings = settings
         // 512 ticks of a quarter second reach past the lease of 90 s.
         wheel = TimerWheel(tick: Leases.tick, buckets: 512, now: now)
-        budget = EvictionBudget(percentMax: settings.evictionPercentMax)
         (lastCheck, heartbeats) = (now, Heartbeats(lease: settings.lease, now: now))
     }
 
@@ -88,21 +86,22 @@ struct Leases {
 
     mutating func nextRegraded() -> Slot? { regraded.popFirst() }
 
-    /// Whether so many heartbeats are overdue, overall or in the instance's zone, that the network
+    /// Whether so many heartbeats are overdue, in the instance's env or zone, that the network
     /// is the likelier cause. Unlike self-preservation, that can be so in a node's first lease.
     func isInMassTimeout(_ slot: Slot, at now: Instant) -> Bool {
-        overall.isExceeded || zones[Int(self[slot].zone)].guardState.isExceeded
-            || stability.isAfterSelfPreservation(at: now)
+        let zone = zones[Int(self[slot].zone)]
+        return zone.guardState.isExceeded || envs[zone.env].guardState.isExceeded
+            || now < envs[zone.env].graceEnd
     }
 
     /// When to call `check` next.
     @inline(__always)
     var nextDue: Instant? {
         if isInterrupted || regrading.isRunning { return .min }
-        let needsRecheck = lapsedCount > 0 || overall.isProtected || isAnyZoneProtected
+        let needsRecheck = lapsedCount > 0 || isSelfPreserving
         var recheck = needsRecheck ? lastCheck.addingSaturated(Leases.recheck) : nil
         // No protection begins before `evictsFrom`, so the overdue instances are counted then.
-        if recheck == nil, lastCheck < stability.evictsFrom, overall.counts.all.overdue > 0 {
+        if recheck == nil, lastCheck < stability.evictsFrom, lateCount > 0 {
             recheck = stability.evictsFrom
         }
         return earlier(earlier(wheel.nextDue, recheck), stability.gap?.graceEnd)
@@ -110,7 +109,7 @@ struct Leases {
 
     /// Starts the lease of an instance. `hasRenewed`: false if the client has only registered.
     mutating func grant(
-        _ slot: Slot, zone: Span<UInt8>, _ declared: Declarations = Declarations(),
+        _ slot: Slot, of key: InstanceKey, _ declared: Declarations = Declarations(),
         at renewed: Instant, hasRenewed: Bool = true, isHere: Bool = false, claim: Claim = .nothing
     ) {
         let isPermanent = declared.lifetime == .permanent
@@ -122,8 +121,9 @@ struct Leases {
         heartbeats.track(slot, from: renewed, isHere: isHere)
         while leases.count <= Int(slot) { leases.append(Lease()) }
         precondition(leases[Int(slot)].state == .none, "the slot has a lease already")
+        let zone = join(key.packed.span.extracting(key.zone.range), of: key)
         leases[Int(slot)] = Lease(
-            zone: join(zone), state: .fresh, hasRenewed: hasRenewed, claim: claim)
+            zone: zone, state: .fresh, hasRenewed: hasRenewed, claim: claim)
         count(slot, by: 1)
         wheel.catchUp(to: renewed)
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
@@ -132,30 +132,46 @@ struct Leases {
     /// Grants the lease anew, by other declarations. A shorter one counts from now: the client did
     /// not know of it before.
     mutating func regrant(
-        _ slot: Slot, zone: Span<UInt8>, _ declared: Declarations, at now: Instant
+        _ slot: Slot, of key: InstanceKey, _ declared: Declarations, at now: Instant
     ) {
         let (old, heard) = (self[slot], heartbeats[slot])
         let isNew = old.state == .none || declared.leaseLength ?? settings.lease < length(of: slot)
         end(slot)
         grant(
-            slot, zone: zone, declared, at: isNew ? now : heard.time, hasRenewed: old.hasRenewed,
+            slot, of: key, declared, at: isNew ? now : heard.time, hasRenewed: old.hasRenewed,
             isHere: heard.isHere, claim: old.claim)
     }
 
     /// Counts the lease in another zone. One that has ended stays, because its zone has queued it.
-    mutating func move(_ slot: Slot, to zone: Span<UInt8>) {
+    mutating func move(_ slot: Slot, of key: InstanceKey, to zone: Span<UInt8>) {
         let old = self[slot]
         guard old.state == .fresh || old.state == .overdue else { return }
-        let new = join(zone)
+        let new = join(zone, of: key)
         change(slot) { $0.zone = new }
         if old.state != .fresh { markTroubled(Int(new)) }
         leave(Int(old.zone))
     }
 
-    private mutating func join(_ zone: Span<UInt8>) -> UInt16 {
-        let number = zoneNumbers.number(of: zone)
+    private mutating func join(_ zone: Span<UInt8>, of key: InstanceKey) -> UInt16 {
+        // The packed env begins with its length, so the name has one reading.
+        let number = zoneNumbers.number(of: key.packed[..<key.env.range.upperBound] + zone.copied)
         if number == zones.count { zones.append(Zone()) }
-        zones[Int(number)].count += 1
+        if zones[number].count == 0, !zones[number].isTroubled {
+            let name = zoneNumbers.isRest(number) ? Array("(other zones)".utf8) : zone.copied
+            zones[number] = Zone(name: name, env: join(env: key.packed[key.env.range]))
+        }
+        zones[number].count += 1
+        return UInt16(number)
+    }
+
+    private mutating func join(env name: ArraySlice<UInt8>) -> Int {
+        let number = envNumbers.number(of: name)
+        let new = Env(
+            name: String(decoding: name, as: UTF8.self),
+            budget: EvictionBudget(percentMax: settings.evictionPercentMax))
+        if number == envs.count { envs.append(new) }
+        if envs[number].zoneCount == 0 { envs[number] = new }
+        envs[number].zoneCount += 1
         return number
     }
 
@@ -223,7 +239,7 @@ struct Leases {
             numbers.expected += difference
             if lease.state != .fresh { numbers.overdue += difference }
         }
-        overall.counts.change(hasRenewed: lease.hasRenewed, add)
+        envs[zones[Int(lease.zone)].env].guardState.counts.change(hasRenewed: lease.hasRenewed, add)
         zones[Int(lease.zone)].guardState.counts.change(hasRenewed: lease.hasRenewed, add)
         guard lease.state != .fresh, lease.lateness == .timely else { return }
         zones[Int(lease.zone)].unproven.change(hasRenewed: lease.hasRenewed, add)
@@ -270,37 +286,39 @@ struct Leases {
     }
 
     private mutating func settle(at now: Instant, notes: inout [Effect]) {
-        // While nothing is evicted, no protection has to begin.
-        let percent = settings.overduePercentMax
-        let canBegin = now >= stability.evictsFrom
-        let queued = troubled.map { behindHorizon(in: Int($0)) }
-        if let note = overall.settle(
-            except: queued, percentMax: percent, canBegin: canBegin, scope: .overall)
-        {
-            notes.append(.note(note))
-            if !overall.isProtected { stability.noteSelfPreservationEnded(at: now) }
-        }
-        isAnyZoneProtected = false
-        for (zone, queued) in zip(troubled, queued) {
-            let index = Int(zone)
-            let name = zoneNumbers[index]
-            if let note = zones[index].guardState.settle(
-                except: [queued], percentMax: percent, canBegin: canBegin,
-                scope: .zone(String(decoding: name, as: UTF8.self)))
-            {
-                notes.append(.note(note))
-                if !zones[index].guardState.isProtected {
-                    stability.noteSelfPreservationEnded(at: now)
-                }
-            }
-            if zones[index].guardState.isProtected {
-                isAnyZoneProtected = true
-            } else if zones[index].guardState.counts.all.overdue == 0 {
-                zones[index].isTroubled = false
-                if zones[index].count == 0 { free(index) }
+        isSelfPreserving = false
+        let byEnv = Dictionary(grouping: troubled.map(Int.init)) { zones[$0].env }
+        for (env, members) in byEnv.sorted(by: { $0.key < $1.key }) {
+            let queued = members.map(behindHorizon)
+            settle(\.envs[env].guardState, of: env, except: queued, at: now, &notes)
+            for (zone, queued) in zip(members, queued) {
+                let name = String(decoding: zones[zone].name, as: UTF8.self)
+                settle(\.zones[zone].guardState, of: env, name, except: [queued], at: now, &notes)
+                guard zones[zone].guardState.counts.all.overdue == 0 else { continue }
+                zones[zone].isTroubled = false
+                if zones[zone].count == 0 { free(zone) }
             }
         }
         troubled.removeAll { !zones[Int($0)].isTroubled }
+    }
+
+    private mutating func settle(
+        _ state: WritableKeyPath<Leases, SelfPreservation.State>, of env: Int,
+        _ zone: String? = nil, except queued: [SelfPreservation.Counts], at now: Instant,
+        _ notes: inout [Effect]
+    ) {
+        // While nothing is evicted, no protection has to begin.
+        let (percent, canBegin) = (settings.overduePercentMax, now >= stability.evictsFrom)
+        let scope = ProtectionScope(env: envs[env].name, zone: zone)
+        let note = self[keyPath: state].settle(
+            except: queued, percentMax: percent, canBegin: canBegin, scope: scope)
+        if let note { notes.append(.note(note)) }
+        if self[keyPath: state].isProtected {
+            isSelfPreserving = true
+        } else if note != nil {
+            envs[env].graceEnd = now + stability.grace
+            stability.noteSelfPreservationEnded(at: now)
+        }
     }
 
     /// The next instance to evict now, or nil. The caller removes it (which calls `end`).
@@ -310,26 +328,30 @@ struct Leases {
             let isExempt = leases[Int(lapse.slot)].uncounted != nil
             if isExempt, Leases.isValid(lapse, leases, heartbeats) { return lapse.slot }
         }
-        dropRenewed(from: \.expired)
-        if let lapse = expired.first {
-            guard budget.take(of: overall.counts.all.expected, at: now) else { return nil }
-            _ = expired.popFirst()
-            return lapse.slot
-        }
-        if overall.isProtected || stability.isAfterSelfPreservation(at: now) { return nil }
         while evictionZone < troubled.count {
-            let zone = Int(troubled[evictionZone])
-            if !zones[zone].guardState.isProtected {
-                dropRenewed(from: \.zones[zone].lapsed)
-                if let lapse = zones[zone].lapsed.first, hasEnded(lapse.slot, at: now) {
-                    guard budget.take(of: overall.counts.all.expected, at: now) else { return nil }
-                    _ = zones[zone].lapsed.popFirst()
-                    return lapse.slot
-                }
-            }
+            if let slot = nextEviction(in: Int(troubled[evictionZone]), at: now) { return slot }
             evictionZone += 1
         }
         return nil
+    }
+
+    private mutating func nextEviction(in zone: Int, at now: Instant) -> Slot? {
+        let env = zones[zone].env
+        var queue = \Leases.zones[zone].expired
+        dropRenewed(from: queue)
+        if self[keyPath: queue].isEmpty {
+            queue = \.zones[zone].lapsed
+            guard !zones[zone].guardState.isProtected, !envs[env].guardState.isProtected,
+                envs[env].graceEnd <= now
+            else { return nil }
+            dropRenewed(from: queue)
+            guard let lapse = self[keyPath: queue].first, hasEnded(lapse.slot, at: now) else {
+                return nil
+            }
+        }
+        let expected = envs[env].guardState.counts.all.expected
+        guard envs[env].budget.take(of: expected, at: now) else { return nil }
+        return self[keyPath: queue].popFirst()?.slot
     }
 
     /// `isInterrupted`: the step has reached its limit of evictions, so the next one goes on.
@@ -389,7 +411,7 @@ struct Leases {
             return
         }
         leases[index].state = .expired
-        expired.append(lapse)
+        zones[zone].expired.append(lapse)
     }
 
     private mutating func markTroubled(_ zone: Int) {
@@ -397,6 +419,9 @@ struct Leases {
     }
 
     private mutating func free(_ zone: Int) {
+        let env = zones[zone].env
+        envs[env].zoneCount -= 1
+        if envs[env].zoneCount == 0 { envNumbers.free(env) }
         zoneNumbers.free(zone)
         zones[zone] = Zone()
     }

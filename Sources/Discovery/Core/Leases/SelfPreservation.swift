@@ -40,7 +40,7 @@ enum SelfPreservation {
         /// `queued`: leases that do not count as overdue, because their heartbeats may be queued.
         mutating func settle(
             except queued: [Counts], percentMax: Int, canBegin: Bool,
-            scope: @autoclosure () -> ProtectionScope
+            scope: ProtectionScope
         ) -> Note? {
             var known = counts
             for some in queued {
@@ -55,8 +55,8 @@ enum SelfPreservation {
             isProtected = isNow
             return isNow
                 ? .protectionEntered(
-                    scope(), overdue: overdue, expected: expected, allowed: allowed)
-                : .protectionLeft(scope(), overdue: overdue, expected: expected, allowed: allowed)
+                    scope, overdue: overdue, expected: expected, allowed: allowed)
+                : .protectionLeft(scope, overdue: overdue, expected: expected, allowed: allowed)
         }
     }
 

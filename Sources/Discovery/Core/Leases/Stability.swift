@@ -32,10 +32,7 @@ struct Stability {
     }
 
     /// How long a client's heartbeat takes to reach every node once the network works again.
-    private var grace: TimeSpan { lease / 3 + 5 * TimeSpan.second }
-
-    /// Whether a self-preservation has just ended, so that the last clients have yet to renew.
-    func isAfterSelfPreservation(at now: Instant) -> Bool { now < selfPreservationEnded + grace }
+    var grace: TimeSpan { lease / 3 + 5 * TimeSpan.second }
 
     /// Whether a partition has just ended. The evictions of its other side then prove nothing.
     func isAfterPartition(at now: Instant) -> Bool {

@@ -22,9 +22,10 @@ package enum Effect {
     case note(Note)
 }
 
-package enum ProtectionScope: Equatable, Sendable {
-    case overall
-    case zone(String)
+package struct ProtectionScope: Hashable, Sendable {
+    package let env: String
+    /// Nil for the whole env.
+    package let zone: String?
 }
 
 package enum Note: Sendable {

@@ -40,7 +40,7 @@ extension Node {
         else { return }
         let zone =
             origin == settings.zone ? held.key.packed.copy(held.key.zone) : Array(origin.utf8)
-        leases.move(slot, to: zone.span)
+        leases.move(slot, of: held.key, to: zone.span)
     }
 
     mutating func noteHorizons(at now: Instant) {

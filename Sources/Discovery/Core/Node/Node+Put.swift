@@ -48,7 +48,7 @@ extension Node {
         let isAhead = state.upSince > step.wall + 2 * TimeSpan.second
         // A fresh register arrives within a second, so the client of an older record has renewed.
         leases.grant(
-            slot, zone: zone, spec.declared, at: step.now - record.age,
+            slot, of: key, spec.declared, at: step.now - record.age,
             hasRenewed: record.age >= TimeSpan.second, isHere: record.origin == own.origin,
             claim: isAhead ? .nothing : .addressOrPlace)
         placeLease(of: slot)
@@ -92,11 +92,7 @@ extension Node {
         if before.lifetime == .permanent, declared.lifetime != .permanent {
             noteEndOfPermanence(in: record.version, at: step.now)
         }
-        if hasNewLease {
-            let key = old.key
-            leases.regrant(
-                slot, zone: key.packed.span.extracting(key.zone.range), declared, at: step.now)
-        }
+        if hasNewLease { leases.regrant(slot, of: old.key, declared, at: step.now) }
         if hasNewChecks {
             let mapping = CheckMapping(from: before.checksToRun, to: declared.checksToRun)
             checks.change(slot, to: declared.checksToRun, by: mapping, in: &step)

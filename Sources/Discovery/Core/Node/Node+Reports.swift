@@ -39,8 +39,8 @@ extension Node {
     package var tombstonesDropped: Int { removals.droppedCount }
     package var census: Census { registry.census }
     package var drainCount: Int { registry.traffic.rules.countsInForce[.drain] ?? 0 }
-    package var overdueCount: Int { leases.overall.counts.significant.overdue }
-    package var expectedCount: Int { leases.overall.counts.significant.expected }
+    package var overdueCount: Int { leases.significant.overdue }
+    package var expectedCount: Int { leases.significant.expected }
 
     /// Drops all views, because memory is short. They can be made again.
     package mutating func dropViews() { watches.dropViews(&registry) }

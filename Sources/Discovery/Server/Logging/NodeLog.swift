@@ -252,13 +252,9 @@ struct NodeLog: Sendable {
     private func fields(
         _ scope: ProtectionScope, _ overdue: Int, _ expected: Int, _ allowed: Int
     ) -> Logger.Metadata {
-        let name =
-            switch scope {
-            case .overall: "all"
-            case .zone(let zone): "zone \(zone)"
-            }
-        return [
-            "scope": "\(name)", "silent": "\(overdue)", "expected": "\(expected)",
+        [
+            "env": "\(scope.env)", "scope": "\(scope.zone.map { "zone \($0)" } ?? "all")",
+            "silent": "\(overdue)", "expected": "\(expected)",
             "allowed": "\(allowed)",
         ]
     }

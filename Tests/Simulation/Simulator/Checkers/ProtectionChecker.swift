@@ -1,7 +1,7 @@
 import DiscoveryCore
 
 /// Checks that a node protects its instances as soon as too many of them have missed renewals, and
-/// stops once they renew again, both overall and in each zone.
+/// stops once they renew again, both in the providers' env and in each of its zones.
 ///
 /// An instance counts in the zone of the node that has taken its registration, or in its own zone
 /// if that node is near. No instance is evicted while its zone is protected.
@@ -79,6 +79,9 @@ final class ProtectionChecker: Checker {
         case .wrote(let write):
             origins[write.key, default: []].insert(world.hosts[write.host].zoneName)
             if write.kind == .set { updated.insert(write.key) }
+        case .noted(_, .protectionEntered(let scope, _, _, _)) where scope.env != "dev",
+            .noted(_, .protectionLeft(let scope, _, _, _)) where scope.env != "dev":
+            break
         case .noted(let host, let note):
             defer { noted(note, host, world) }
             return evictedDespiteProtection(note, host, world)
@@ -104,7 +107,8 @@ final class ProtectionChecker: Checker {
 
     private func noted(_ note: Note, _ host: Host, _ world: World) {
         switch note {
-        case .added(let instance): holdings[host.index]?.keys.insert(instance.key)
+        case .added(let instance) where instance.key.app != Neighbour.twinKey.app:
+            holdings[host.index]?.keys.insert(instance.key)
         case .removed(let key), .evicted(let key, _, _), .evictedElsewhere(let key, _):
             holdings[host.index]?.tried.remove(key)
             holdings[host.index]?.replaced.remove(key)
@@ -131,6 +135,7 @@ final class ProtectionChecker: Checker {
 
     private func evictedDespiteProtection(_ note: Note, _ host: Host, _ world: World) -> String? {
         guard case .evicted(let key, let age, nil) = note, age < world.options.ceiling,
+            key.app != Neighbour.twinKey.app,
             zones(of: key, at: host, world).allSatisfy({
                 protected.contains(Scope(host: host.index, zone: $0))
             })
@@ -139,10 +144,7 @@ final class ProtectionChecker: Checker {
     }
 
     private func place(_ scope: ProtectionScope, _ host: Host) -> Scope {
-        switch scope {
-        case .overall: Scope(host: host.index, zone: "")
-        case .zone(let zone): Scope(host: host.index, zone: zone)
-        }
+        Scope(host: host.index, zone: scope.zone ?? "")
     }
 
     /// Whether the checker can tell that a node must protect something. It cannot if messages can
