@@ -31,7 +31,7 @@ extension Check {
         if method != "GET", Self.safeMethods.contains(method) { words.append("method=\(method)") }
         words += ["interval=\(text(interval))", "timeout=\(text(timeout))"]
         words += ["failures=\(failures)", "successes=\(successes)"]
-        return words + (startsCritical ? ["initial=critical"] : [])
+        return words + [startsCritical ? "initial=critical" : "initial=passing"]
     }
 
     private var enclosedOptions: [String] {
@@ -46,11 +46,12 @@ extension Check {
     }
 
     /// Nil if the target is no stand-in.
-    static func behindStandIn(_ target: [UInt8]) throws(Malformed) -> Check? {
+    static func behindStandIn(_ target: [UInt8], startsCritical: Bool) throws(Malformed) -> Check? {
         guard target.starts(with: standInStart.utf8) else { return nil }
         if target.contains(UInt8(ascii: "#")) { throw Malformed("a stand-in has no fragment") }
         let options = target.dropFirst(standInStart.utf8.count).prefix { $0 != UInt8(ascii: "/") }
         var check = try read(Array(target[options.endIndex...].dropFirst()), [])
+        check.startsCritical = startsCritical
         for option in options.split(separator: UInt8(ascii: ",")) {
             if try !check.set(enclosed: option, isOfStandIn: true) { try check.set(option) }
         }

@@ -138,11 +138,12 @@ extension Check {
     static let bytesMax = 1_024
 
     /// `addresses`: those of the instance, to which the targets `tcp`, `grpc` and `/path` refer.
-    init(_ text: [UInt8], addresses: [[UInt8]]) throws(Malformed) {
+    /// `startsCritical`: for a probe that states no `initial`.
+    init(_ text: [UInt8], addresses: [[UInt8]], startsCritical: Bool = false) throws(Malformed) {
         if text.count > Self.bytesMax { throw Malformed("more than \(Self.bytesMax) bytes") }
         let words = text.split { $0 == 0x20 || (0x09...0x0D).contains($0) }
         let target = Array(words.first ?? [])
-        if let check = try Self.behindStandIn(target) {
+        if let check = try Self.behindStandIn(target, startsCritical: startsCritical) {
             self = check
             return
         }
@@ -153,6 +154,7 @@ extension Check {
             return
         }
         self = try Self.read(target, addresses)
+        self.startsCritical = startsCritical
         for word in words.dropFirst() { try set(word) }
         try readFragment(of: target)
     }

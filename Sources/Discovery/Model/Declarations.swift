@@ -18,6 +18,8 @@ package struct Declarations: Equatable, Sendable {
     package static let importerKey = "discovery.source"
     /// The metadata key that names the machine of a container, for evacuations.
     package static let machineKey = "discovery.machine"
+    /// Tells one program under `discovery run` from the next with the same name.
+    package static let runKey = "discovery.run"
     package static let permanent = "permanent"
     package static let checksMax = 8
 
@@ -50,9 +52,15 @@ package struct Declarations: Equatable, Sendable {
     }
 
     package init(metadata: [InstanceContent.Entry], addresses: [[UInt8]]) {
+        // Other providers register when they are ready.
+        let startsCritical = metadata.contains {
+            $0.key.elementsEqual(Self.leaseKey.utf8)
+                ? $0.value.elementsEqual(Self.permanent.utf8)
+                : $0.key.elementsEqual(Self.runKey.utf8)
+        }
         for entry in metadata {
             do throws(Malformed) {
-                try read(entry, addresses)
+                try read(entry, addresses, startsCritical: startsCritical)
             } catch {
                 problem = problem ?? "metadata \(Malformed.quote(entry.key)): \(error.message)"
             }
@@ -74,7 +82,7 @@ package struct Declarations: Equatable, Sendable {
     }
 
     private mutating func read(
-        _ entry: InstanceContent.Entry, _ addresses: [[UInt8]]
+        _ entry: InstanceContent.Entry, _ addresses: [[UInt8]], startsCritical: Bool
     ) throws(Malformed) {
         // An update cannot remove a key, only empty it.
         if entry.value.isEmpty { return }
@@ -90,7 +98,8 @@ package struct Declarations: Equatable, Sendable {
             if checks.count == Self.checksMax {
                 throw Malformed("an instance may have at most \(Self.checksMax) checks")
             }
-            checks.append(try Check(entry.value, addresses: addresses))
+            checks.append(
+                try Check(entry.value, addresses: addresses, startsCritical: startsCritical))
             if let position = Self.positions[key] {
                 indices |= UInt32(checks.count) << (4 * position)
             }

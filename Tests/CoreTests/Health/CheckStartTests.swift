@@ -13,13 +13,66 @@ import Testing
         #expect(rig.states("a") == [.passing, .passing, .passing])
         rig.register("a", "/ initial=critical", at: "d2")
         #expect(rig.states("a") == [.passing, .passing, .passing])
-        rig.register("a", "/ initial=critical", "tcp")
+        rig.register("a", "/ initial=critical", "tcp initial=passing")
         #expect(rig.states("a") == [.passing, .passing, .passing])
         rig.register("a", "/ initial=critical", "http://b/ initial=critical")
         #expect(rig.states("a") == [.critical, .critical, .critical])
         rig.results["b"] = .status(500)
         rig.run(seconds: 1)
         #expect(rig.mark("a")?.contains("http://b/ answers 500") == true)
+    }
+
+    /// Defect: both took traffic although their checks had never passed.
+    @Test func `a permanent instance and a program under run start critical`() {
+        rig.register("permanent", "/")
+        rig.register("program", "/", lease: "1h", more: [(Declarations.runKey, "1")])
+        rig.register("stated", "/ initial=passing")
+        rig.register("leased", "/", lease: "1h")
+        rig.register("ttl", "ttl=1h")
+        #expect(rig["d2"].listed.sorted() == ["leased", "stated", "ttl"])
+    }
+
+    @Test func `a check that cannot be made lets no permanent instance in`() {
+        rig.results["a"] = .skipped("its address is not in checks.allow")
+        rig.register("a", "tcp")
+        rig.run(seconds: 30)
+        #expect(rig.lists("a") == [false, false, false])
+    }
+
+    @Test func `an instance that is listed stays so when it registers with the default`() {
+        rig.results["a"] = .skipped("its address is not in checks.allow")
+        rig.register("a", "tcp initial=passing")
+        rig.run(seconds: 30)
+        rig.register("a", "tcp")
+        rig.run(seconds: 30) { #expect(rig.lists("a") == [true, true, true]) }
+    }
+
+    @Test(arguments: ["d1", "d2", "d3"])
+    func `the next program under a name owes nothing to the last one`(at node: String) {
+        rig.register("a", "/", lease: "1h", more: [(Declarations.runKey, "1")])
+        rig.run(seconds: 15)
+        rig.results["a"] = .status(503)
+        rig.register("a", "/", lease: "1h", at: node, more: [(Declarations.runKey, "2")])
+        rig.run(seconds: 20) { #expect(rig.lists("a") == [false, false, false]) }
+        rig.results["a"] = nil
+        rig.run(seconds: 1.5)
+        #expect(rig.lists("a") == [true, true, true])
+    }
+
+    @Test(arguments: ["permanent", "1h"])
+    func `a new instance is checked each second until it passes, for a minute`(lease: String) {
+        for host in ["slow", "never"] {
+            rig.results[host] = .status(503)
+            rig.register(host, "/", lease: lease)
+        }
+        rig.run(seconds: 41)
+        rig.results["slow"] = nil
+        rig.run(seconds: 1.5)
+        #expect(rig.lists("slow") == [true, true, true])
+        rig.run(seconds: 20)
+        rig.runs = []
+        rig.run(seconds: 30)
+        #expect((6...8).contains(rig.runs.count))
     }
 
     @Test func `a new process has the whole time before its removal`() {

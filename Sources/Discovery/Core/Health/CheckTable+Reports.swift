@@ -69,12 +69,14 @@ extension CheckTable {
     }
 
     /// Called with a client's registration. The report travels in the same record as the instance,
-    /// so no node lists the instance before; see `Check.startsCritical`.
-    mutating func holdUntilFirstPass(_ index: Int, except passed: [Check], in step: inout Step) {
+    /// so no node lists the instance before; see `Check.startsCritical`. `passed`: nil for a new
+    /// instance or program.
+    mutating func holdUntilFirstPass(_ index: Int, except passed: [Check]?, in step: inout Step) {
         let entry = self[index]
-        guard entry.latest == nil || entry.created == step.now else { return }
+        guard passed == nil || entry.latest == nil || entry.created == step.now else { return }
         let results = zip(entry.checks, entry.results).map { check, held in
-            let isNew = !passed.contains(where: check.hasSameTarget) && held.state != .critical
+            let isNew =
+                passed?.contains(where: check.hasSameTarget) != true && held.state != .critical
             return check.startsCritical && isNew ? CheckResult(.critical, .awaitingFirstPass) : held
         }
         guard results != entry.results, let worst = results.worst else { return }

@@ -27,6 +27,8 @@ struct CheckedInstance {
     var removeAfter: TimeSpan?
     /// As in `Instance`.
     var upSince = WallTime(0)
+    /// The time of the last registration.
+    var started = WallTime(0)
     /// When this node has learned of the last registration.
     var registered: Instant
     var firstAddress: [UInt8] = []

@@ -318,6 +318,12 @@ struct DirectChecker {
             return entry.role == .permanent && entry.isOwnCheck && isRecentTimeout
                 ? 5 * TimeSpan.second : usual
         }
+        // A new instance gets traffic soon after it is ready.
+        if last.outcome != .passed, entry.acceptedState == .critical, entry.timeout == nil,
+            (now.wall - entry.started).magnitude < TimeSpan.minute
+        {
+            return TimeSpan.second
+        }
         // The checking node keeps its pace up to the ceiling, to notice the end of a partition.
         guard let since = entry.outSince, !entry.isOwnCheck || now.monotonic - since >= ceiling
         else { return usual }

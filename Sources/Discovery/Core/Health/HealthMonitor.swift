@@ -160,6 +160,7 @@ struct HealthMonitor {
                 CheckedInstance(slot: slot, key: key, checks: declared.checksToRun, at: now))
         table.update(index) {
             ($0.removeAfter, $0.upSince) = (declared.removeAfter, state.upSince)
+            $0.started = state.registered
             $0.firstAddress = state.content.addresses.first ?? []
         }
         table.takeSource(from: state, for: index)
@@ -189,7 +190,7 @@ struct HealthMonitor {
         }
     }
 
-    mutating func holdUntilFirstPass(of slot: Slot, except passed: [Check], in step: inout Step) {
+    mutating func holdUntilFirstPass(of slot: Slot, except passed: [Check]?, in step: inout Step) {
         guard let index = table.index(of: slot) else { return }
         reporting(on: index, at: step.now) {
             $0.holdUntilFirstPass(index, except: passed, in: &step)
@@ -316,11 +317,16 @@ struct HealthMonitor {
 
     // MARK: Reports
 
-    /// A report that is accepted may end a suspicion.
+    /// A report that is accepted may end a suspicion. A new program's checks owe nothing to the
+    /// results of the last one.
     mutating func reporting(on index: Int, at now: Instant, _ change: (inout CheckTable) -> Void) {
         let old = table[index].accepted?.health
         change(&table)
-        if table[index].accepted?.health != old { indirect.hasten(index, at: now) }
+        guard let new = table[index].accepted?.health, new != old else { return }
+        indirect.hasten(index, at: now)
+        if new.reason == .awaitingFirstPass, old?.state != .critical, !direct[index].isEmpty {
+            direct.start(index, table[index], due: now, now: now)
+        }
     }
 
     /// Merges what a record says of the checks, whatever its version, if they are the checks that

@@ -93,7 +93,12 @@ extension Node {
         }
         let spec =
             hasActions ? settings.spec(of: key, state) : InstanceSpec(state.content, state.status)
-        let passed = mayDeclare ? stored.map { checks.entries.passedChecks(of: $0) } ?? [] : []
+        let run = Declarations.runKey
+        let isOtherProgram =
+            mayDeclare && registration.basis == nil
+            && old?.content.value(for: run) != state.content.value(for: run)
+        let passed =
+            mayDeclare && !isOtherProgram ? stored.map { checks.entries.passedChecks(of: $0) } : nil
         var record = Record(key: key, version: version, kind: .instance(state), origin: own.origin)
         if registration.keepsExpiredTTL, let stored,
             checks.entries.entry(of: stored)?.hasExpiredTTL(leases.heartbeats, at: step.now) == true

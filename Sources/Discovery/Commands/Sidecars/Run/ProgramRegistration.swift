@@ -1,3 +1,4 @@
+internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -5,7 +6,7 @@ internal import DiscoveryWire
 struct ProgramRegistration {
     /// Tells this program's registration from that of another one with the same name.
     struct Owner {
-        static let key = "discovery.run"
+        static let key = Declarations.runKey
         let id = String(UInt64.random(in: .min ... .max), radix: 16)
         let addresses: [String]
 
