@@ -90,6 +90,23 @@ struct CrashDetector {
         ports.link(slot, to: channel.id)
     }
 
+    /// Probes the instance once. `port`: one that any node has found open.
+    mutating func suspect(_ instance: Instance, at slot: Slot, _ port: OpenPort, now: Instant) {
+        let phase = ports[slot].phase
+        guard let rule, phase != .suspected, phase != .refusing else { return }
+        if ports[slot].wasOpen == 0 {
+            let source = Source.halves(of: port.source)
+            let callable = instance.content.addresses.map(rule).callable(for: source)
+            guard callable & 1 << port.address != 0 else { return }
+            forgetPorts(of: slot)
+            ports[slot].callable = callable
+            ports[slot].wasOpen = 1 << port.address
+        }
+        ports[slot].phase = .suspected
+        ports[slot].count = 1
+        ports.schedule(slot, at: now, now: now)
+    }
+
     mutating func channelClosed(
         _ channel: UInt32, byClient: Bool, _ heartbeats: Heartbeats, at now: Instant
     ) {

@@ -18,6 +18,13 @@ struct OpenPorts {
     @inline(__always)
     func holds(_ slot: Slot) -> Bool { Int(slot) < entries.count && entries[Int(slot)] != nil }
 
+    /// The client's address, unless that is loopback or link-local.
+    @inline(__always)
+    func machine(of slot: Slot) -> Channel.Address? {
+        guard Int(slot) < entries.count, let entry = entries[Int(slot)] else { return nil }
+        return entry.node == nil ? entry.source : nil
+    }
+
     subscript(slot: Slot) -> OpenPort? {
         guard Int(slot) < entries.count, let entry = entries[Int(slot)] else { return nil }
         let node = entry.node.map { localNodes[Int($0)] } ?? []

@@ -14,6 +14,31 @@ extension Node {
         crashes.watch(registry[slot], at: slot, on: channel, leases, now: now)
     }
 
+    /// Whether a heartbeat comes from another address than the registration. A loopback address
+    /// does not tell machines apart. Of an instance with checks, only the death matters.
+    @inline(__always)
+    mutating func isForeign(_ channel: Channel?, to slot: Slot) -> Bool {
+        guard let channel else { return false }
+        if let source = openPorts.machine(of: slot) { return source != channel.source }
+        guard !checks.isEmpty, isDead(slot), case let source = checks.source(of: slot) else {
+            return false
+        }
+        return source.isKnown && source.localNode == nil
+            && Source.halves(of: source.bytes) != channel.source
+    }
+
+    /// An expired TTL is what a heartbeat mends, wherever that comes from.
+    mutating func isDead(_ slot: Slot) -> Bool {
+        let liveness = registry[slot].liveness
+        return liveness == .failing || liveness == .unreachable && !checks.hasTTL(slot)
+    }
+
+    /// Another machine's heartbeat proves nothing, and would hide that the instance's have stopped.
+    mutating func suspectCrash(of slot: Slot, at now: Instant) {
+        guard let port = openPorts[slot] else { return }
+        crashes.suspect(registry[slot], at: slot, port, now: now)
+    }
+
     mutating func probed(_ id: UInt64, _ results: [Probe.Result], in step: inout Step) {
         switch crashes.probed(id, results, leases, in: &step) {
         case .open(let slot, let address, let source):

@@ -14,13 +14,20 @@ extension Node {
             noteConflictingRenewal(of: slot, from: renewal.sender, in: &step)
             return conflict
         }
+        let isForeign = renewal.check == nil && isForeign(renewal.channel, to: slot)
+        // The client registers again, and so takes the place of a dead instance with its name.
+        if isForeign, isDead(slot) { return .notFound() }
         if let check = renewal.check {
             noteHeartbeat(of: slot, check: Int(check), in: &step)
         } else {
             noteHeartbeat(of: slot, age: .zero, from: renewal.sender, in: &step)
         }
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
-        if let channel = renewal.channel { watchPorts(of: slot, on: channel, at: step.now) }
+        if isForeign {
+            suspectCrash(of: slot, at: step.now)
+        } else if let channel = renewal.channel {
+            watchPorts(of: slot, on: channel, at: step.now)
+        }
         return .renewed(registry[slot], renewed: step.wall)
     }
 
