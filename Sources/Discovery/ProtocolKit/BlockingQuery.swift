@@ -34,7 +34,7 @@ package enum BlockingStep {
 /// What a blocking query reads.
 package enum Watched: Hashable, Sendable {
     case app(AppKey)
-    case catalog(env: [UInt8])
+    case catalog(env: [UInt8], needsAllInstances: Bool = false)
 
     /// With a timestamp of 0 the wait ends at once, so even an unknown app has a version.
     package func query(latest: Int64 = 0, hold: TimeSpan, in batch: inout Batch) -> Query {
@@ -42,7 +42,9 @@ package enum Watched: Hashable, Sendable {
         switch self {
         case .app(let app):
             return Query(.apps(batch.store(apps: [(app, latest)]), .anyStatus), wait: wait)
-        case .catalog(let env): return Query(.catalog(env: env, latest: latest), wait: wait)
+        case .catalog(let env, let needsAll):
+            let scope = Query.Scope.catalog(env: env, latest: latest)
+            return Query(scope, wait: wait, needsAllInstances: needsAll)
         }
     }
 }

@@ -218,10 +218,14 @@ private func leases(slots: UInt32) -> Leases {
 
     @Test func `after an empty start, a client's timestamp holds back empty lists for a minute`() {
         var readiness = Readiness(settings: NodeSettings(), at: step(at: 0).moment)
-        #expect(!readiness.withholdsEmpty(at: instant(1)))
+        func mayServe(at seconds: Int64) -> Bool {
+            var now = step(at: seconds)
+            readiness.take(.timePassed, in: &now)
+            return readiness.mayServe(.names, isEmpty: true, replacing: .unstated, at: now.now)
+        }
+        #expect(mayServe(at: 1))
         readiness.noteChangesWanted(by: 0)
-        #expect(
-            readiness.withholdsEmpty(at: instant(59)) && !readiness.withholdsEmpty(at: instant(60)))
+        #expect([59, 60].map(mayServe) == [false, true])
     }
 
     @Test func `a client waits for the peer of its zone, and not for one that has failed`() throws {

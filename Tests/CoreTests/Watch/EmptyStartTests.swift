@@ -44,25 +44,26 @@ import Testing
     /// The codes of all reads that do not wait.
     private func reads() -> [Int?] {
         [
-            test.fetch()?.code, test.take(test.poll([("a.b", 0)], .needsInstance))?.code,
+            test.fetch()?.code,
             test.take(test.poll([("a.b", 0)], foreign))?.code, code(.catalog(env: env)),
-            test.take(waitOnCatalog(since: 0))?.code, code(.everything),
+            test.take(waitOnCatalog(since: 0))?.code,
+            code(.everything, needsAllInstances: true),
         ]
     }
 
-    private let nothing: [Int?] = [-404, -404, 0, 0, 0, 0]
-    private let refused = [Int?](repeating: -500, count: 6)
+    private let nothing: [Int?] = [-404, 0, 0, 0, 0]
+    private let refused = [Int?](repeating: -500, count: 5)
 
     /// Defect: a stream kept the last instance if that went between two of its waits.
     @Test func `a list of this process may become empty`() {
-        _ = test.renew("unknown")
+        _ = test.renew("unknown", app: "lost")
         _ = test.register("h1")
         let latest = test.latest()
         _ = test.cancel("h1")
-        #expect(test.take(test.poll([("a.b", earlier)], .emptyIsChange)) == nil)
-        let own = test.poll([("a.b", earlier)], [.emptyIsChange, .hasOwnList])
+        let own = test.poll([("a.b", latest)], [.emptyIsChange, .hasOwnList])
         #expect(test.take(own)?.view?.hosts == [])
         #expect(test.take(test.poll([("a.b", latest)], foreign))?.view?.hosts == [])
+        #expect(test.take(test.poll([("a.b", earlier)], .emptyIsChange)) == nil)
     }
 
     @Test(arguments: [false, true])
@@ -148,16 +149,15 @@ import Testing
     @Test func `what has registered again is served, but replaces no earlier catalog`() {
         let wait = waitOnCatalog(since: earlier)
         _ = test.register("h2")
-        #expect(reads() == [0, 0, 0, 0, 0, 0])
+        #expect(reads() == [0, 0, 0, 0, -500])
         #expect(test.fetch(statuses: 2)?.code == 0 && test.fetch(zone: "sh002")?.code == -500)
         #expect(code(.changes(env: env)) == -500)
-        #expect(code(.everything, needsAllInstances: true) == -500)
         test.wait(10 * TimeSpan.second)
         #expect(test.take(wait)?.code == -500)
     }
 
     @Test func `a poll leaves a missing app out, unless its client would forget that`() {
-        _ = test.renew("h1")
+        _ = test.renew("h1", app: "lost")
         let apps: [(String, Int64)] = [("a.b", 0), ("other", 0)]
         let held = [test.poll(apps), test.poll(apps, .includesUnchanged)]
         _ = test.register("h1")
@@ -170,7 +170,7 @@ import Testing
             $0.cluster.configured = [.init(address: "unreachable", zone: "sh001")]
         }
         _ = test.register("h1")
-        _ = test.renew("lost")
+        _ = test.renew("h1", app: "lost")
         let own = test.poll([("a.b", test.latest())])
         let other = test.poll([("a.b", test.latest() + TimeSpan.second.nanoseconds)])
         _ = test.cancel("h1")
@@ -190,17 +190,16 @@ import Testing
     }
 
     /// Defect: one renewal of an unknown instance turned -404 into -500 for all native clients.
-    @Test func `a native read is refused only for a list that it shows itself`() {
-        _ = test.renew("unknown")
+    @Test func `a native read is not refused for what another app lacks`() {
+        _ = test.renew("unknown", app: "lost")
         let fetch = test.send { id, batch in
             let apps = batch.store(apps: [(appKey("a.b"), 0)])
             return .requested(id, .query(Query(.apps(apps)).judgedAlone()))
         }
         #expect(test.take(fetch)?.code == -404)
-        #expect(test.take(ask(Query(.everything).judgedAlone()))?.code == 0)
         let sinceStart = (test.now.wall + TimeSpan.second).nanoseconds
-        let polls = [earlier, 0, sinceStart].map { pollAlone([("a.b", $0)], .needsInstance) }
-        #expect(polls.map { test.take($0)?.code } == [-500, -404, -404])
+        let polls = [0, sinceStart, earlier].map { pollAlone([("a.b", $0)], .needsInstance) }
+        #expect(polls.map { test.take($0)?.code } == [-404, -404, nil])
         #expect(reads() == refused)
     }
 
@@ -208,7 +207,7 @@ import Testing
     func `a native poll that replaces all lists is refused only if it would lose one`(
         _ holdsList: Bool
     ) {
-        _ = test.renew("h1")
+        _ = test.renew("h1", app: "lost")
         let apps: [(String, Int64)] = [("a.b", 0), ("other", holdsList ? earlier : 0)]
         let held = pollAlone(apps, .includesUnchanged)
         _ = test.register("h1")
@@ -219,13 +218,13 @@ import Testing
 
     @Test func `a native poll learns of an emptying unless its list is from before the start`() {
         let node = TestNode { $0.lease = 3 * TimeSpan.second }
-        _ = node.renew("lost")
+        _ = node.renew("h1", app: "lost")
         _ = node.register("h1")
         let latest = node.latest()
         let ofPeer = pollAlone([("a.b", latest + TimeSpan.second.nanoseconds)], at: node)
         _ = node.cancel("h1")
         let betweenPolls = pollAlone([("a.b", latest)], at: node)
-        let fromBefore = pollAlone([("a.b", earlier)], at: node)
+        let fromBefore = pollAlone([("other", earlier)], at: node)
         node.wait(TimeSpan.second)
         #expect(node.take(ofPeer)?.view?.instanceCount == 0)
         node.wait(29 * TimeSpan.second)

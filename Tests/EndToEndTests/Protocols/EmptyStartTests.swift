@@ -7,24 +7,25 @@ import Testing
 extension SideBySideTests {
     /// Defect: a node that had started empty made Eureka's clients drop all their instances.
     @Suite(.serialized) struct EmptyStartTests {
-        /// These show no list from before the start.
         private static let nativeReads = [
             "/discovery/fetch?env=dev&appid=demo.app&status=1",
             "/discovery/fetchs?env=dev&appid=demo.app&status=1",
-            "/discovery/poll?env=dev&appid=demo.app&latest_timestamp=0", "/discovery/fetch/all",
+            "/discovery/poll?env=dev&appid=demo.app&latest_timestamp=0",
             "/discovery/balance?env=dev&appid=demo.app&zone=sh001",
         ]
         private static let appReads = [
-            "/v1/health/service/demo.app", "/v1/catalog/services", "/eureka/apps",
-            "/eureka/apps/DEMO.APP", "/prometheus/targets?env=dev&appid=demo.app",
+            "/v1/health/service/demo.app", "/eureka/apps/DEMO.APP",
+            "/prometheus/targets?env=dev&appid=demo.app",
         ]
-        /// Reads that pick a part of the whole registry.
-        private static let filteredReads = ["/eureka/vips/demo.app", "/prometheus/targets?env=dev"]
-        private static let allReads = Set(appReads + filteredReads + ["Envoy", "DNS"])
+        private static let wholeReads = [
+            "/eureka/apps", "/eureka/vips/demo.app", "/prometheus/targets?env=dev",
+            "/v1/health/state/any", "/discovery/fetch/all",
+        ]
+        private static let names = "/v1/catalog/services"
 
         /// The reads that the node refuses, each as its protocol does it.
         private func refused(by node: NodeProcess) throws -> Set<String> {
-            let targets = Self.nativeReads + Self.appReads + Self.filteredReads
+            let targets = Self.nativeReads + Self.appReads + Self.wholeReads + [Self.names]
             var refused = try targets.filter { target in
                 let reply = try node.get(target)
                 return try target.hasPrefix("/discovery/")
@@ -45,7 +46,7 @@ extension SideBySideTests {
         }
 
         @Test(arguments: Sign.allCases)
-        func `once a client knows more, only the native API says that there is nothing`(
+        func `once a client knows more, no protocol gives a list that lacks instances`(
             _ sign: Sign
         ) throws {
             let before = try NodeProcess(NodeProcess.foreignProtocols)
@@ -58,12 +59,16 @@ extension SideBySideTests {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try refused(by: node) == [])
             try give(sign, to: node, latest: latest, index: index)
-            #expect(try refused(by: node) == Self.allReads)
+            let ofApp = Set(Self.appReads + ["Envoy", "DNS"])
+            let namesApp = sign != .eurekaDelta && sign != .consulHeartbeat
+            let whole = Set(Self.wholeReads + (namesApp ? Self.nativeReads : []))
+            #expect(try refused(by: node) == whole.union(ofApp).union([Self.names]))
             #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)
             #expect(try node.adminPage("/readyz").status == 200)
 
             #expect(try node.register("h1").code == 0)
-            #expect(try refused(by: node) == Set(Self.filteredReads))
+            #expect(try refused(by: node) == whole.union(namesApp ? ofApp : []))
+            #expect(try node.get("/eureka/apps/DEMO.APP/h1").status == 200)
             #expect(try node.get("/eureka/apps/delta").status == 503)
         }
 
@@ -92,15 +97,17 @@ extension SideBySideTests {
         }
 
         /// Defect: one renewal of an unknown instance turned -404 into -500 for all native clients.
-        @Test func `a native poll is refused only for its own list from before the start`() throws {
+        @Test func `a native poll is refused only if it would lose a list`() throws {
             let node = try NodeProcess()
             func code(_ target: String) throws -> Int {
                 try node.get("/discovery/\(target)&env=dev").code
             }
-            #expect(try node.renew("h1").code == -404 && node.register("h1").code == 0)
-            #expect(try code("poll?appid=other&latest_timestamp=1") == -500)
+            #expect(
+                try node.post("/discovery/renew", "env=dev&zone=z&appid=lost&hostname=h").code
+                    == -404)
+            #expect(try node.register("h1").code == 0)
+            #expect(try code("poll?appid=lost&latest_timestamp=0") == -500)
             #expect(try code("poll?appid=other&latest_timestamp=0") == -404)
-            #expect(try code("polls?appid=demo.app,other&latest_timestamp=0,1") == -500)
             #expect(try code("polls?appid=demo.app,other&latest_timestamp=0,0") == 0)
             #expect(try code("fetch?appid=other&status=1") == -404)
         }

@@ -87,6 +87,5 @@ import Testing
         #expect(node.nodes.contains(node.advertise))
         #expect(node.nodes.count == 3)
         #expect(node.admission.token == Self.token["DISCOVERY_TOKEN"])
-        #expect(node.node.startupProtection > 0)
     }
 }

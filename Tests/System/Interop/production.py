@@ -14,8 +14,6 @@ PAGE = (ROOT / "docs/guides/production.md").read_text()
 ADDRESSES = dict(re.findall(r"^\| (discovery-\d) \| ([\d.]+) \|$", PAGE, re.M))
 BLOCKS = re.compile(
     r"<!-- on: (\S+) -->\s*^```sh\n(.*?)^```\s*(?:^```text\n(.*?)^```)?", re.S | re.M)
-# The first minute of a new cluster, shortened.
-SHORT_PROTECTION = "[registry]\nstartup_protection_seconds = 2\n"
 PLACEHOLDERS = {
     "shop-team": "SHOP_TOKEN", "developers": "DEVELOPER_TOKEN", "prometheus": "PROMETHEUS_TOKEN"}
 
@@ -25,7 +23,7 @@ def configuration(machine):
     own = {"host": machine.name, "advertise": f"{machine.address}:7171"}
     return re.sub(
         r"(?m)^(\w+) = .*# per machine$", lambda line: f'{line[1]} = "{own[line[1]]}"', text
-    ) + SHORT_PROTECTION
+    )
 
 
 def create_ca(machine):

@@ -90,8 +90,8 @@ package struct LookupResult: Sendable {
     package var isComplete = true
     /// Whether a node that this one cannot reach may know more.
     package var hasUnreachablePeer = false
-    /// Until when no reader may be told that nothing was found, monotonic; see `Readiness`.
-    package var withholdsEmptyUntil = Instant.min
+    /// Whether the node knows that it lacks instances; see `Readiness`.
+    package var isBehind = false
     package var wall = WallTime(0)
 
     package init() {}

@@ -82,17 +82,15 @@ package struct Query: Sendable {
 
     package var scope: Scope
     package var wait: Wait?
-    /// A partial catalog would mislead, because the encoder picks from it or the client takes it
-    /// for complete; see `Readiness`.
+    /// For a catalog: the client takes the lists in it for complete; see `Readiness`.
     package var needsAllInstances: Bool
-    /// After an empty start, what other clients have shown does not count against the query: it is
-    /// refused only if it shows a list from before the start itself. For apps and `everything`.
+    /// For apps: what is missing of other apps does not keep the node from saying "not found".
     package var isJudgedAlone = false
     /// Under ACLs the catalog has only the apps that the caller may write.
     package var isOfOwnApps = false
     /// With `isOfOwnApps`: a node that is not ready gives what it has, so that it can be filled.
     package var acceptsPartial = false
-    /// For a catalog: a provider looks whether it has to register. A refusal would keep the
+    /// Without a wait: a provider looks whether it has to register. A refusal would keep the
     /// provider away, so a node that is not ready gives what it has.
     package var isOfProvider = false
     /// Names a client that may ask for changes although its catalog is empty; otherwise 0.

@@ -95,14 +95,6 @@ extension Node {
         if isNews { noteSignOfLife(of: slot, in: &step) }
     }
 
-    /// Called when a client renews an instance that is not here. An instance that was deregistered
-    /// or evicted here is no sign of an empty start: the node knows what became of it.
-    mutating func noteUnknown(_ key: Span<UInt8>, at now: Instant) {
-        guard watches.readiness.looksForSigns(at: now) else { return }
-        if removals.holds(InstanceKey(packed: key.copied), at: now) { return }
-        watches.readiness.noteBetterInformedClient()
-    }
-
     /// Removes instances whose lease has ended. `Leases` says which, and how many at once.
     mutating func evictLapsed(in step: inout Step) {
         findOverdue(in: &step)

@@ -41,11 +41,13 @@ extension Node {
         case .id(let query):
             let search = registry.search(for: query, in: settings.zone)
             slots = services(search, &result, admits)
-            if slots.isEmpty, isForRenewal, !registry.externalIDs.hasKnown(search.subject) {
-                watches.readiness.noteBetterInformedClient()
+            if slots.isEmpty, isForRenewal, settings.takesHeartbeatsForSigns,
+                !registry.externalIDs.hasKnown(search.subject)
+            {
+                watches.readiness.noteUnknown(id: search.subject)
             }
         }
-        result.withholdsEmptyUntil = watches.readiness.withholdsEmptyUntil
+        result.isBehind = watches.readiness.isBehind
         result.isAmbiguous = slots.count > 1
         guard slots.count == 1 else { return result }
         result.instance = registry[slots[0]]

@@ -12,7 +12,7 @@ extension Node {
             continueRound(with: peer, in: &step)
         }
         if cluster.finishStartupSync(instances: registry.instanceCount, in: &step) {
-            watches.readiness.notePortOpen(at: step.now)
+            watches.readiness.take(.portOpened, in: &step)
             restoration.isWaiting = false
         }
         if !watches.readiness.isComplete(at: step.now) {
@@ -75,13 +75,13 @@ extension Node {
         if store.isOn { queueChanges(areCopied: step.input.isCatchUp, at: step.now) }
         step.input.isCatchUp = false
         defer {
-            watches.readiness.noteTransfer(
-                until: cluster.transferDeadline(at: step.now), at: step.now)
+            let deadline = cluster.transferDeadline(at: step.now)
+            watches.readiness.take(.transferring(until: deadline), in: &step)
         }
         guard cluster.mayContinueRound(with: peer),
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
-        watches.readiness.noteCaughtUp(in: &step)
+        watches.readiness.take(.caughtUp, in: &step)
         if cluster.hasCopiedHistory, cluster.hasHistory(peer) { restoration.isCaughtUp = true }
         leases.stability.noteCaughtUp(at: step.now)
     }

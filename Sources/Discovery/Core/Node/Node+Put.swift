@@ -56,6 +56,7 @@ extension Node {
         if !spec.declaresNothing {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
         }
+        noteArrival(of: key, state, in: step)
         publish(app, version: record.version, in: &step)
         noteRegistration(of: slot, in: step)
         regrade(slot, in: &step)

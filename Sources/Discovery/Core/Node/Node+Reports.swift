@@ -8,6 +8,7 @@ extension Node {
     /// Whether the node has opened its port to its seeds' questions, and still asks its own.
     package var isWaiting: Bool { restoration.isWaiting && restoration.judgement != nil }
     package var isProtectedAtStart: Bool { watches.readiness.isProtected }
+    package var withholdsLists: Bool { watches.readiness.isBehind }
     package var isTransferring: Bool { watches.readiness.isTransferring }
     package var isSelfPreserving: Bool { leases.isSelfPreserving }
 
@@ -109,7 +110,7 @@ extension Node {
             expected: expectedCount,
             overdue: overdueCount,
             isSelfPreserving: isSelfPreserving, isProtectedAtStart: isProtectedAtStart,
-            withholdsEmpty: watches.readiness.withholdsEmpty(at: now.monotonic),
+            withholdsLists: withholdsLists,
             isStopping: isStopping,
             isJoining: isJoining, isFlushed: isFlushed, unsaved: unsavedCount,
             savingLag: savingLag(at: now.monotonic), peers: peerReports(at: now),

@@ -23,6 +23,11 @@ extension Node {
             if let state = record.state, !takesInstances,
                 settings.spec(of: record.key, state).declared.lifetime != .permanent
             {
+                if !record.key.isOfNode, !registry.holds(record.key),
+                    record.age - away < settings.lease
+                {
+                    watches.readiness.noteLeftOut(record.key)
+                }
                 guard away < settings.protectionCeiling else { continue }
                 removals.keep(record, as: record.key, version: record.version, at: now)
             } else if record.kind == .evicted {
@@ -73,8 +78,9 @@ extension Node {
         if let env = last.label?.env, env != settings.env { restoration.formerEnv = env }
         // A store that was killed while it was filled holds too little to respond from.
         let count = restoration.instanceCount
-        watches.readiness.noteRestored(
-            all: tookInstances && count > 0 && last.missing <= count / 20)
+        if tookInstances, count > 0, last.missing <= count / 20 {
+            watches.readiness.take(.restoredAll, in: &step)
+        }
         restoration.hasLoaded = true
         guard last.isRestoredBackup || last.label?.unconfirmedSince == nil else { return }
         restoration.hasOwnHistory = true

@@ -124,7 +124,7 @@ package struct Node {
         if pauses.isLate(for: pauses.lastStep, at: now), cluster.hasStarted,
             pauses.isLate(for: nextDue(eventCount: step.journal.events.total) ?? .max, at: now)
         {
-            resumeAfterPause(at: now)
+            resumeAfterPause(in: &step)
             refusePreviews(because: "this node was paused", in: &step)
         }
         pauses.noteStep(at: now)
@@ -251,12 +251,13 @@ package struct Node {
         watches.advance(&registry, in: &step)
     }
 
-    private mutating func resumeAfterPause(at now: Instant) {
+    private mutating func resumeAfterPause(in step: inout Step) {
+        let now = step.now
         // A client renews three times per lease: a shorter pause makes none look dead.
         let length = pauses.notePause(lastCall: cluster.lastCall, at: now)
         let isLong = length >= settings.lease / 3
         leases.stability.notePause(of: length, isLong: isLong, at: now)
-        if isLong { watches.readiness.noteLongPause(at: now) }
+        if isLong { watches.readiness.take(.pausedLong, in: &step) }
         cluster.restartRounds(at: now)
     }
 

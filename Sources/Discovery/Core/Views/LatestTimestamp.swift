@@ -40,6 +40,11 @@ package struct LatestTimestamp {
         (one ^ other) & hashMask != 0
     }
 
+    /// Whether the timestamp names a list that is not empty.
+    static func hasContent(_ latest: Int64) -> Bool {
+        differ(latest, LatestTimestamp().value(for: 0))
+    }
+
     /// Compares the times alone, which are the same under every filter.
     package static func isEarlier(_ one: Int64, than other: Int64) -> Bool {
         one >> hashBits < other >> hashBits

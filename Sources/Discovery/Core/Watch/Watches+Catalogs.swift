@@ -8,33 +8,33 @@ extension Watches {
         _ registry: Registry, in step: inout Step
     ) -> Outcome? {
         if isStopping, query.wait?.options.contains(.endsWithList) == false { return .stopping }
-        if readiness.isProtected { return .notReady }
+        guard readiness.mayServe(.names, at: step.now) else { return .notReady }
         let (index, now) = (catalogs.ensure(env), step.now)
         defer { catalogs.tidy(index) }
         guard let wait = query.wait else {
-            if isWithheld(index, from: 0, registry, at: now) { return .notReady }
+            guard mayServe(index, replacing: .unstated, registry, at: now) else { return .notReady }
             let hasApp = catalogs.hasApp(index, besides: nodesApp(registry))
             readiness.noteCatalogGiven(hasApp: hasApp, to: query.eagerClient)
             return catalog(index, registry, at: now)
         }
         let latest = catalogs.latest(index)
+        // Only the dashboard waits without `endsWithList`, and it keeps no list.
         let endsWithList = wait.options.contains(.endsWithList)
-        if endsWithList {
-            readiness.noteClientList(known, present: latest)
-            if known <= 0, isWithheld(index, from: known, registry, at: now) { return .notReady }
-        }
-        if LatestTimestamp.isNews(latest, to: known),
-            mayReport(index, to: known, countsNodes: !endsWithList, registry, at: now)
-        {
+        let waiter = Waiter(
+            request: id, endsWithList: endsWithList, isJudgedAlone: !endsWithList,
+            needsAllInstances: query.needsAllInstances,
+            deadline: now.addingSaturated(max(.zero, min(wait.hold, settings.pollHold))))
+        if endsWithList { readiness.noteClientList(known, present: latest, of: nil) }
+        let isServed = mayServe(index, to: waiter, replacing: waiter.held(known), registry, at: now)
+        if known <= 0, !isServed { return .notReady }
+        if isServed, LatestTimestamp.isNews(latest, to: known) {
             step.journal.statistics.answeredAtOnce += 1
             return catalog(index, registry, at: now)
         }
         if isStopping { return .stopping }
-        let deadline = now.addingSaturated(max(.zero, min(wait.hold, settings.pollHold)))
         let subscription = CatalogWait(
             topic: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
             isNodesApp: false)
-        let waiter = Waiter(request: id, endsWithList: endsWithList, deadline: deadline)
         catalogs.watchers.park(waiter, [subscription], at: now)
         return nil
     }
@@ -45,7 +45,7 @@ extension Watches {
     ) -> Outcome {
         let index = catalogs.ensure(env)
         defer { catalogs.tidy(index) }
-        let isReady = !readiness.isProtected && !isWithheld(index, from: 0, registry, at: now)
+        let isReady = mayServe(index, replacing: .unstated, registry, at: now)
         guard isReady || (partial && readiness.wantsBackfill(at: now)) else { return .notReady }
         return catalog(index, registry, at: now)
     }
@@ -61,7 +61,7 @@ extension Watches {
     /// If the changes do not lead to the node's catalog, the client takes that instead. After an
     /// empty start it would lose each app that has not registered again.
     mutating func readChanges(of env: [UInt8], _ registry: Registry, at now: Instant) -> Outcome {
-        if readiness.isProtected || readiness.withholdsEmpty(at: now) { return .notReady }
+        guard readiness.mayServe(.allInstances, at: now) else { return .notReady }
         let index = catalogs.ensure(env)
         defer { catalogs.tidy(index) }
         return .catalog(catalogs.viewWithChanges(index, of: registry, at: now))
@@ -79,11 +79,12 @@ extension Watches {
             }
             budget -= 1
             let latest = catalogs.latest(index)
-            let isHeld =
-                catalogs.watchers.waiter(at: wait.waiter).endsWithList
-                && !readiness.mayReportEmptying(to: wait.latest, parkedAt: wait.latestHere, at: now)
-                && isWithheld(index, from: wait.latest, registry, at: now)
-            if LatestTimestamp.differ(latest, wait.latest), latest != wait.latestHere, !isHeld {
+            let waiter = catalogs.watchers.waiter(at: wait.waiter)
+            let isOwn = !readiness.isBehind || !LatestTimestamp.differ(wait.latest, wait.latestHere)
+            let held = isOwn ? .own : waiter.held(wait.latest)
+            if LatestTimestamp.differ(latest, wait.latest), latest != wait.latestHere,
+                mayServe(index, to: waiter, replacing: held, registry, at: now)
+            {
                 step.journal.statistics.wokenByChange += 1
                 endWait(wait.waiter, with: catalog(index, registry, at: now), in: &step)
             }
@@ -100,15 +101,14 @@ extension Watches {
         atDeadlineOf waiter: WaiterIndex, _ registry: Registry, at now: Instant
     ) -> Outcome {
         let wait = catalogs.watchers.subscriptions(of: waiter)[0]
-        let endsWithList = catalogs.watchers.waiter(at: waiter).endsWithList
-        let latest = catalogs.latest(wait.topic)
+        let (waiter, latest) = (catalogs.watchers.waiter(at: waiter), catalogs.latest(wait.topic))
         // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
         if latest != wait.latest,
-            mayReport(wait.topic, to: wait.latest, countsNodes: !endsWithList, registry, at: now)
+            mayServe(wait.topic, to: waiter, replacing: waiter.held(wait.latest), registry, at: now)
         {
             return catalog(wait.topic, registry, at: now)
         }
-        guard endsWithList else { return .unchanged }
+        guard waiter.endsWithList else { return .unchanged }
         return LatestTimestamp.differ(latest, wait.latest)
             ? .notReady : catalog(wait.topic, registry, at: now)
     }
@@ -126,26 +126,17 @@ extension Watches {
         }
     }
 
-    /// `countsNodes`: false for clients of other protocols, to whom a catalog with nothing but
-    /// `infra.discovery` is empty.
-    private func mayReport(
-        _ index: CatalogIndex, to known: Int64, countsNodes: Bool, _ registry: Registry,
-        at now: Instant
+    /// A catalog with nothing but `infra.discovery` is empty. To a client with a catalog, one that
+    /// lacks apps is as bad.
+    private func mayServe(
+        _ index: CatalogIndex, to waiter: Waiter? = nil, replacing held: Readiness.HeldList,
+        _ registry: Registry, at now: Instant
     ) -> Bool {
-        if !countsNodes, isWithheld(index, from: known, registry, at: now) { return false }
-        return catalogs.hasApp(index, besides: countsNodes ? nil : nodesApp(registry))
-            || readiness.mayReportEmpty(to: known, at: now)
-    }
-
-    /// Whether the catalog would say "nothing" after an empty start: of all apps, or of those in
-    /// the client's catalog from before the start.
-    @inline(__always)
-    private func isWithheld(
-        _ index: CatalogIndex, from known: Int64, _ registry: Registry, at now: Instant
-    ) -> Bool {
-        readiness.withholdsEmpty(at: now)
-            && (!catalogs.hasApp(index, besides: nodesApp(registry))
-                || readiness.isFromBefore(known, present: catalogs.latest(index)))
+        if waiter?.isJudgedAlone == true { return true }
+        var isEmpty = !catalogs.hasApp(index, besides: nodesApp(registry))
+        if case .named = held, readiness.isBehind { isEmpty = true }
+        let list: Readiness.List = waiter?.needsAllInstances == true ? .allInstances : .names
+        return readiness.mayServe(list, isEmpty: isEmpty, replacing: held, at: now)
     }
 
     private mutating func catalog(_ index: CatalogIndex, _ registry: Registry, at now: Instant)

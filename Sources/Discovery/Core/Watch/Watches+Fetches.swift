@@ -53,7 +53,7 @@ extension Watches {
     }
 
     mutating func fetch(
-        _ apps: Range<Int>, _ filter: Query.Filter, withholdsEmpty: Bool, _ batch: borrowing Batch,
+        _ apps: Range<Int>, _ filter: Query.Filter, of query: Query, _ batch: borrowing Batch,
         _ registry: inout Registry, at now: Instant
     ) -> Outcome {
         var list = ViewList(settings)
@@ -62,12 +62,15 @@ extension Watches {
         for index in apps {
             let asked = batch.askedApps[index]
             let target = target(of: asked, batch, registry)
-            // The nodes are listed even during startup protection, so that a client can find
-            // another node. brpc asks for them only once.
-            if readiness.isProtected, !target.isNodesApp { return .notReady }
             let zone = target.isNodesApp ? nil : batch.zone(of: filter)
-            guard let app = target.app, registry.apps[Int(app)].isPresent(in: zone) else {
-                if withholdsEmpty { return .notReady }
+            let isPresent = target.app.map { registry.apps[Int($0)].isPresent(in: zone) } == true
+            guard
+                query.isOfProvider
+                    || readiness.mayServe(
+                        .app(batch.appKey(asked.app)), isEmpty: !isPresent,
+                        replacing: query.isJudgedAlone ? .nothing : .unstated, at: now)
+            else { return .notReady }
+            guard isPresent, let app = target.app else {
                 let elsewhere = target.app.map { registry.apps[Int($0)] }
                 let latest = elsewhere.flatMap { $0.instanceCount > 0 ? $0.latest() : nil }
                 missing.append(MissingApp(batch.appKey(asked.app), latestElsewhere: latest))

@@ -26,9 +26,12 @@ extension Watches {
     func outcome(_ list: ViewList, missing: [MissingApp], for waiter: Waiter, at now: Instant)
         -> Outcome
     {
-        waiter.includesUnchanged && !missing.isEmpty
-            && readiness.withholdsEmpty(from: waiter, at: now)
-            ? .notReady : .apps(list.views, missing: missing)
+        let takesListAway =
+            waiter.includesUnchanged
+            && !missing.allSatisfy {
+                readiness.mayServe(.app($0.key), isEmpty: true, replacing: waiter.held(), at: now)
+            }
+        return takesListAway ? .notReady : .apps(list.views, missing: missing)
     }
 
     /// Whether the last instance went while the client was between two polls. That is no reason to
@@ -38,12 +41,11 @@ extension Watches {
         _ app: AppIndex, since latest: Int64, _ zone: [UInt8]?, _ waiter: Waiter,
         _ registry: borrowing Registry, at now: Instant
     ) -> Bool {
-        guard latest > 0, readiness.mayTakeListAway(latest, from: waiter, at: now) else {
-            return false
-        }
         let held = registry.apps[Int(app)]
-        return held.count(in: zone, waiter.statuses) == 0
+        return latest > 0 && held.count(in: zone, waiter.statuses) == 0
             && LatestTimestamp.differ(held.latest(in: zone), latest)
+            && readiness.mayServe(
+                .app(held.key), isEmpty: true, replacing: waiter.held(latest), at: now)
     }
 
     @inline(__always)

@@ -15,6 +15,8 @@ extension Watches {
         var takesDeltas = false
         /// Whether its whole list has to wait for the `WatchThrottle`.
         var isHeldBack = false
+        /// Whether `Readiness` withholds its list. The poll waits for it as for an unchanged app.
+        var isWithheld = false
 
         func zone(of waiter: Waiter) -> [UInt8]? { isNodesApp ? nil : waiter.zone }
     }
@@ -37,6 +39,7 @@ extension Watches {
             isCompressed: wait.options.contains(.isCompressed),
             endsWithList: wait.options.contains(.endsWithList),
             endsAtRestart: wait.options.contains(.endsAtRestart),
+            isJudgedAlone: isJudgedAlone, hasOwnList: wait.options.contains(.hasOwnList),
             deadline: now.addingSaturated(hold))
         for index in apps {
             let asked = batch.askedApps[index]
@@ -52,12 +55,16 @@ extension Watches {
                     !registry.hasDeltaLog(of: app, since: polled.base)
                     && isHeldBack(app, registry, at: now) && throttle.hasServed(app, asked.latest)
             }
+            if readiness.takesSigns, !asked.isDenied {
+                let present = target.app.map { registry.apps[Int($0)].latest(in: waiter.zone) }
+                readiness.noteClientList(
+                    asked.latest, present: present ?? 0, of: batch.appKey(asked.app))
+            }
+            polled.isWithheld = !readiness.mayServe(.app(batch.appKey(asked.app)), at: now)
             polledApps.append(polled)
         }
-        let isSign =
-            readiness.isInFirstMinute(at: now) && showsEarlierList(polledApps, waiter, registry)
-        if isSign { readiness.noteBetterInformedClient() }
-        waiter.mayHoldLostList = isSign || !isJudgedAlone
+        // A client without any list does better at another node.
+        if polledApps.allSatisfy({ $0.isWithheld && $0.latest <= 0 }) { return .notReady }
         if let outcome = respondNow(polledApps, waiter, wait.options, batch, &registry, at: now) {
             step.journal.statistics.answeredAtOnce += 1
             return outcome
@@ -65,19 +72,6 @@ extension Watches {
         if isStopping { return .stopping }
         park(waiter, polledApps, batch, &registry, at: now)
         return nil
-    }
-
-    /// Whether the poll has the timestamp of a list from before the start. The list of nodes says
-    /// nothing of the instances.
-    private func showsEarlierList(
-        _ polledApps: [PolledApp], _ waiter: Waiter, _ registry: borrowing Registry
-    ) -> Bool {
-        for polled in polledApps where !polled.isNodesApp {
-            var present = registry.emptyLatest
-            if let app = polled.app { present = registry.apps[Int(app)].latest(in: waiter.zone) }
-            if readiness.isFromBefore(polled.latest, present: present) { return true }
-        }
-        return false
     }
 
     /// `infra.discovery` has no deltas, because it is shown differently in each env.
@@ -107,40 +101,35 @@ extension Watches {
         _ batch: borrowing Batch, _ registry: inout Registry, at now: Instant
     ) -> Outcome? {
         let hasChange = polledApps.contains {
-            !$0.isHeldBack && isChanged($0, waiter, options, registry, at: now)
+            !$0.isHeldBack && isChanged($0, waiter, options, batch, registry, at: now)
         }
         let hasInstance = polledApps.contains { polled in
-            polled.app.map { registry.apps[Int($0)].instanceCount > 0 } ?? false
+            polled.isWithheld || polled.app.map { registry.apps[Int($0)].instanceCount > 0 } == true
         }
         var missing: [MissingApp] = []
-        let withholds =
-            readiness.withholdsEmpty(from: waiter, at: now) && !options.contains(.hasOwnList)
-            && !polledApps.allSatisfy { readiness.knowsList($0.latest) }
         if !hasInstance, options.contains(.needsInstance) {
-            if withholds { return .notReady }
             for polled in polledApps { missing.append(MissingApp(batch.appKey(polled.key))) }
             return .apps([], missing: missing)
         }
         guard hasChange else { return nil }
         var list = ViewList(settings)
         for polled in polledApps {
-            let isChanged = isChanged(polled, waiter, options, registry, at: now)
+            if polled.isWithheld, waiter.includesUnchanged { return .notReady }
+            if polled.isWithheld { continue }
+            let isChanged = isChanged(polled, waiter, options, batch, registry, at: now)
+            let zone = polled.zone(of: waiter)
+            let isPresent = polled.app.map { registry.apps[Int($0)].isPresent(in: zone) } == true
+            let mayBeEmpty = isPresent ? true : mayEmpty(polled, waiter, batch, at: now)
+            if isChanged, !mayBeEmpty { return .notReady }
             guard let app = polled.app else {
                 let key = batch.appKey(polled.key)
-                if withholds, isChanged { return .notReady }
-                let wasListed =
-                    polled.latest > 0
-                    && readiness.mayTakeListAway(polled.latest, from: waiter, at: now)
-                if isChanged || (wasListed && !polled.isDenied) {
+                if isChanged || (polled.latest > 0 && mayBeEmpty && !polled.isDenied) {
                     _ = list.add(registry.emptyView(of: key, at: now))
                 } else {
                     missing.append(MissingApp(key))
                 }
                 continue
             }
-            let zone = polled.zone(of: waiter)
-            let isPresent = registry.apps[Int(app)].isPresent(in: zone)
-            if withholds, isChanged, !isPresent { return .notReady }
             if isChanged || waiter.includesUnchanged && isPresent
                 || hasEmptied(app, since: polled.latest, zone, waiter, registry, at: now)
             {
@@ -157,17 +146,24 @@ extension Watches {
         return outcome(list, missing: missing, for: waiter, at: now)
     }
 
+    @inline(__always)
+    private func mayEmpty(
+        _ polled: PolledApp, _ waiter: Waiter, _ batch: borrowing Batch, at now: Instant
+    ) -> Bool {
+        readiness.mayServe(
+            .app(batch.appKey(polled.key)), isEmpty: true, replacing: waiter.held(polled.latest),
+            at: now)
+    }
+
     /// Whether the app is a reason to respond to an arriving poll at once.
     @inline(__always)
     private func isChanged(
         _ polled: PolledApp, _ waiter: Waiter, _ options: Query.Wait.Options,
-        _ registry: borrowing Registry,
-        at now: Instant
+        _ batch: borrowing Batch, _ registry: borrowing Registry, at now: Instant
     ) -> Bool {
-        let countsEmpty =
-            options.contains(.emptyIsChange)
-            && (options.contains(.hasOwnList)
-                || readiness.mayReportEmpty(to: polled.latest, at: now))
+        if polled.isWithheld { return false }
+        var countsEmpty = options.contains(.emptyIsChange)
+        if countsEmpty, polled.latest > 0 { countsEmpty = mayEmpty(polled, waiter, batch, at: now) }
         guard let app = polled.app else {
             guard countsEmpty, !polled.isDenied else { return false }
             return LatestTimestamp.isNews(registry.emptyLatest, to: polled.latest)

@@ -132,11 +132,11 @@ extension Watches {
                 && latest == subscription.latest
                 && registry.apps[app].restarts != subscription.restarts
         }
-        return registry.apps[app].count(in: zone, waiter.statuses) > 0
-            || subscription.hadInstances
-                && (!waiter.mayHoldLostList
-                    || readiness.mayReportEmptying(
-                        to: subscription.latest, parkedAt: subscription.latestHere, at: now))
+        let (key, isEmpty) =
+            (registry.apps[app].key, registry.apps[app].count(in: zone, waiter.statuses) == 0)
+        let held = waiter.held(subscription.latest, parkedAt: subscription.latestHere)
+        return (!isEmpty || subscription.hadInstances)
+            && readiness.mayServe(.app(key), isEmpty: isEmpty, replacing: held, at: now)
     }
 
     /// Whether the app belongs in the response to its waiter. `isLast`: the deadline has come.
@@ -148,12 +148,20 @@ extension Watches {
     ) -> Bool {
         if hasChanged(subscription, waiter, registry, at: now) { return true }
         let (app, zone) = (subscription.topic, subscription.isNodesApp ? nil : waiter.zone)
+        if isWithheld(app, registry, at: now) { return false }
         // The wake-up for the last change may not have run yet. Also, two lists may share a hash:
         // only a client with exactly the present timestamp is sure to have the present list.
         if isLast, registry.apps[Int(app)].count(in: zone, waiter.statuses) > 0 {
             return registry.apps[Int(app)].latest(in: zone) != subscription.latest
         }
         return hasEmptied(app, since: subscription.latest, zone, waiter, registry, at: now)
+    }
+
+    @inline(__always)
+    private func isWithheld(_ app: AppIndex, _ registry: borrowing Registry, at now: Instant)
+        -> Bool
+    {
+        !readiness.mayServe(.app(registry.apps[Int(app)].key), at: now)
     }
 
     /// `isIncluded` must be true for one of the subscriptions.
@@ -170,7 +178,9 @@ extension Watches {
             }
             let (app, zone) = (subscription.topic, subscription.isNodesApp ? nil : waiter.zone)
             let isPresent = registry.apps[Int(app)].isPresent(in: zone)
-            if isIncluded(subscription, waiter, isLast: isLast, registry, at: now)
+            if isWithheld(app, registry, at: now) {
+                if waiter.includesUnchanged { return .notReady }
+            } else if isIncluded(subscription, waiter, isLast: isLast, registry, at: now)
                 || (waiter.includesUnchanged && isPresent)
             {
                 let view = view(
@@ -191,6 +201,7 @@ extension Watches {
         of subscription: Subscription, for waiter: Waiter, _ registry: inout Registry,
         at now: Instant
     ) -> Outcome {
+        if isWithheld(subscription.topic, registry, at: now) { return .notReady }
         let view = view(
             of: subscription.topic, for: waiter, latest: 0, base: 0,
             isNodesApp: subscription.isNodesApp, &registry, at: now)

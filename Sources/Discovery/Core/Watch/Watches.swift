@@ -12,6 +12,7 @@ struct Watches {
     private var viewBuilder: RegistryViewBuilder
 
     var readiness: Readiness
+    private var wasBehind = false
     var polls: Watchers<AppIndex>
     var throttle = WatchThrottle()
     private var restarts = RestartQueue()
@@ -58,7 +59,7 @@ struct Watches {
     /// Ends the polls whose time is over, and drops old views.
     mutating func advance(_ registry: inout Registry, in step: inout Step) {
         let now = step.now
-        readiness.advance(in: &step)
+        readiness.take(.timePassed, in: &step)
         while let app = throttle.popDue(at: now) { polls.release(app, at: now) }
         while !restarts.isEmpty, let app = restarts.popDue(at: now) {
             registry.noteRestart(in: app)
@@ -77,6 +78,9 @@ struct Watches {
     /// The end of a step: responds to the waiters whose topics have changed.
     @inline(__always)
     mutating func flush(_ registry: inout Registry, in step: inout Step) {
+        if exchange(&wasBehind, with: readiness.isBehind), !wasBehind {
+            publishWithheld(&registry, at: step.now)
+        }
         if polls.hasWakeUps { wakePolls(&registry, in: &step) }
         if catalogs.isWatched { wakeCatalogWaiters(registry, in: &step) }
         if !viewBuilder.isIdle { viewBuilder.advance(registry, in: &step) }
@@ -104,6 +108,13 @@ struct Watches {
         registry.change(app, version: version)
         polls.changed(app, at: now)
         catalogs.update(app, registry.apps[Int(app)], version: version, at: now)
+    }
+
+    /// The waiters have missed the changes of the lists that were withheld.
+    private mutating func publishWithheld(_ registry: inout Registry, at now: Instant) {
+        for index in 0..<registry.apps.count where registry.apps[index].instanceCount > 0 {
+            publish(AppIndex(UInt32(index)), version: nil, &registry, at: now)
+        }
     }
 
     mutating func noteRestart(in app: AppIndex, at now: Instant) {
@@ -165,13 +176,13 @@ struct Watches {
         _ query: Query, _ id: RequestID, _ batch: borrowing Batch, _ registry: inout Registry,
         in step: inout Step
     ) -> Outcome? {
-        let withholds = !query.isJudgedAlone && readiness.withholdsEmpty(at: step.now)
-        if query.needsAllInstances, withholds { return .notReady }
+        if query.needsAllInstances, !readiness.mayServe(.allInstances, at: step.now) {
+            return .notReady
+        }
         switch query.scope {
         case .apps(let apps, let filter):
             guard let wait = query.wait else {
-                return fetch(
-                    apps, filter, withholdsEmpty: withholds, batch, &registry, at: step.now)
+                return fetch(apps, filter, of: query, batch, &registry, at: step.now)
             }
             return poll(
                 id, apps, filter, wait, isJudgedAlone: query.isJudgedAlone, batch, &registry,
@@ -186,9 +197,7 @@ struct Watches {
             readiness.noteChangesWanted(by: query.eagerClient)
             return readChanges(of: env, registry, at: step.now)
         case .allCatalogs, .everything:
-            let nodes = nodesApp(registry).map { registry.apps[Int($0)].instanceCount }
-            let holdsOnlyNodes = registry.instanceCount == nodes ?? 0
-            if readiness.isProtected || (withholds && holdsOnlyNodes) { return .notReady }
+            guard readiness.mayServe(.names, at: step.now) else { return .notReady }
             if case .allCatalogs = query.scope {
                 return .catalog(catalogs.viewOfAllEnvs(of: registry, at: step.now))
             }

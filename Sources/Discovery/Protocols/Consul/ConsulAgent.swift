@@ -147,7 +147,7 @@ struct ConsulAgent {
         return .lookup(.id(asked)) { found, batch in
             guard let instance = found.instance, let index = instance.index(ofCheck: asked.id)
             else {
-                if !found.isComplete || found.withholdsEmptyUntil > Clocks.now.monotonic {
+                if !found.isComplete || found.isBehind {
                     context.refusedProviders.note(caller.program, at: Clocks.now.monotonic)
                 }
                 return .text(

@@ -103,7 +103,7 @@ struct ConsulRead {
     }
 
     private func resolved(_ batch: inout Batch, _ encoders: EncoderPool) -> Decoded {
-        guard let app else { return read(.catalog(env: list.env), &batch, encoders) }
+        guard let app else { return read(catalog, &batch, encoders) }
         let isOwn = list.name.lowercased() == ConsulEntry.ownName
         let absent = isOwn ? AppKey(env: list.env, appid: Node.nodesAppID) ?? app : app
         if isOwn || dottedNames.isEmpty { return read(app, absent: absent, encoders) }
@@ -135,6 +135,10 @@ struct ConsulRead {
         return read
     }
 
+    private var catalog: Watched {
+        .catalog(env: list.env, needsAllInstances: list.kind != .services)
+    }
+
     private func read(_ app: AppKey, absent: AppKey, _ encoders: EncoderPool) -> Decoded {
         .lookup(.app([app])) { found, batch in read(found, absent: absent, &batch, encoders) }
     }
@@ -145,7 +149,7 @@ struct ConsulRead {
         // Only a wait on the whole env follows several apps as one.
         found.spellings.isEmpty
             ? read(.app(found.app ?? absent), &batch, encoders)
-            : read(.catalog(env: list.env), &batch, encoders)
+            : read(catalog, &batch, encoders)
     }
 
     private func read(_ watched: Watched, _ batch: inout Batch, _ encoders: EncoderPool) -> Decoded

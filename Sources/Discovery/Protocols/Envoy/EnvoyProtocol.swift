@@ -59,7 +59,7 @@ package struct EnvoyProtocol: RegistryProtocol {
         let apps = batch.store(apps: [(resource.app, known)])
         // After an empty start, a client with a list from before gets 503 in place of an empty
         // list, so that it keeps its endpoints. That lasts a lease, 90 s by default, unless a peer
-        // sends everything earlier; see `Readiness.mayReportEmpty`.
+        // sends everything earlier; see `Readiness.mayServe`.
         let wait = Query.Wait(hold: hold(request), options: [.emptyIsChange, .endsWithList])
         var query = Query(.apps(apps), wait: wait)
         query.weightUse = .followed

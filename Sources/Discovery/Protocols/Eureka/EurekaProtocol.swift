@@ -134,10 +134,12 @@ private struct EurekaRoutes {
             var list = EurekaList(kind: kind(path), format: Self.format(of: request))
             list.refillsApps = list.kind == .delta && Self.isFromNodeJS(request)
             let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
-            var query = Query(scope, needsAllInstances: list.kind != .all && list.kind != .delta)
+            var query = Query(scope)
+            if case .instance = list.kind { query.isOfProvider = true }
+            query.needsAllInstances = !query.isOfProvider
             // Netflix's client asks for no delta while its list is empty. eureka-js-client does.
             let agent = request.text(of: "User-Agent") ?? ""
-            if !query.needsAllInstances, !agent.contains("Java") {
+            if list.kind == .all || list.kind == .delta, !agent.contains("Java") {
                 let name = "\(request.clientAddress) \(agent)"
                 query.eagerClient =
                     UInt32(truncatingIfNeeded: ByteHash.common.wide(name.utf8.span)) | 1
@@ -159,7 +161,10 @@ private struct EurekaRoutes {
             if list.kind != .app { list.caller = IPAddress(request.clientAddress) }
             return .lookup(.app([app])) { found, batch in
                 let apps = batch.store(apps: [(found.app ?? app, 0)])
-                return .operation(.query(Query(.apps(apps, .anyStatus))), AnyEncoder(list))
+                var query = Query(.apps(apps, .anyStatus))
+                // fargo reads its own instance before and after it registers.
+                query.isOfProvider = list.kind != .app
+                return .operation(.query(query), AnyEncoder(list))
             }
         }
     }

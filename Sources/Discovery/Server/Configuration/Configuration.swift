@@ -144,6 +144,7 @@ extension Configuration {
             reading: &reader, file: file?.path, stateHome: environment.stateHome, machine: machine,
             protocols: protocols)
         if isTrial { configuration.checks.allowLoopback() }
+        configuration.node.takesHeartbeatsForSigns = !isTrial || !configuration.listen.isLoopback
         reader.rejectUnknown()
         if !reader.problems.isEmpty {
             throw ConfigurationProblems(all: reader.problems)

@@ -109,7 +109,6 @@ final class MessageGateway {
             let caller = authorizer.isChecked(Self.policy.right) ? caller(message.sender) : nil
             let found = try authorizer.lookUp(
                 .app(apps), for: caller, Self.policy, in: context.queue)
-            let now = Instant(Int64(clamping: loop.monotonicNanoseconds))
             // The port is open during the sync at the start, when an app may be there in part.
             guard found.isComplete else { return .refused }
             guard let app = found.app else {
@@ -117,7 +116,7 @@ final class MessageGateway {
                 let names = batch.store(apps: apps.map { (key: $0, latest: 0) })
                 noteRead(Query(.apps(names)), of: message, &batch)
                 batch.rewind(to: mark)
-                return now < found.withholdsEmptyUntil ? .refused : .noApp(isSuffix: found.isSuffix)
+                return found.isBehind ? .refused : .noApp(isSuffix: found.isSuffix)
             }
             let asked = (found.spellings.isEmpty ? [app] : found.spellings).map {
                 (key: $0, latest: Int64(0))

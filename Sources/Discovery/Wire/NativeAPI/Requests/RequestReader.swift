@@ -72,7 +72,8 @@ package struct RequestReader: ~Copyable {
         case .fetchAll:
             let format: ResponseFormat =
                 asks(for: "registered") ? .registered : asks(for: "held") ? .held : .plain
-            return (.query(Query(.everything).judgedAlone(weights: .ignored)), format)
+            let query = Query(.everything, needsAllInstances: true)
+            return (.query(query.judgedAlone(weights: .ignored)), format)
         case .poll: return (.query(try poll(holdHeader, &batch).judgedAlone()), .poll)
         case .polls:
             let query = try polls(holdHeader, &batch)
