@@ -105,7 +105,7 @@ KINDS = {kind.name: kind for kind in (
     Kind("gated", "native", "http", starts_critical=True),
     Kind("unchecked", "native"),
     # Its lease outlasts the round.
-    Kind("run", "run", "http"),
+    Kind("run", "run", "http", starts_critical=True),
     Kind("consul-http", "consul", "http", starts_critical=True),
     Kind("consul-ttl", "consul", "ttl", starts_critical=True),
     Kind("eureka", "eureka", permanent=False),

@@ -25,8 +25,8 @@ def declared_check(instance: Instance, port: int) -> str:
     if kind.check == "ttl":
         return f"ttl={TTL}s"
     target = {"http": "/health", "grpc": f"grpc://{instance.address(port)}"}.get(kind.check, "tcp")
-    return (f"{target} interval={INTERVAL}s "
-            f"timeout={TIMEOUT}s failures={FAILURES}{' initial=critical' * kind.starts_critical}")
+    initial = "" if kind.starts_critical else " initial=passing"
+    return f"{target} interval={INTERVAL}s timeout={TIMEOUT}s failures={FAILURES}{initial}"
 
 
 class Native:

@@ -124,11 +124,11 @@ class Node:
         # A running node may already be making its new files.
         shutil.rmtree(self.store, ignore_errors=True)
 
-    def age_store(self, hours: int) -> None:
+    def age_store(self, hours: float) -> None:
         """Dates back the last write of a node that does not run."""
         with contextlib.closing(sqlite3.connect(self.store / "registry.db")) as file, file:
             for table in ("last_write", "label"):
-                file.execute(f"UPDATE {table} SET time = time - {hours * 3600 * 10**9}")
+                file.execute(f"UPDATE {table} SET time = time - {int(hours * 3600) * 10**9}")
         (self.store / "last-write").unlink(missing_ok=True)
 
     def set_disk(self, full: bool) -> None:

@@ -15,6 +15,7 @@ from callers import Callers
 from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within
 from clock import Clock
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
+from neighbours import Neighbours
 from network import Network, command
 from operators import Operators
 from plan import Plan
@@ -70,6 +71,8 @@ class Stage:
         self.stores.play()
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
+        if not self.plan.released:
+            self.meet_neighbours()
         self.pods = Pods(self.launcher, self.clock)
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
@@ -88,6 +91,14 @@ class Stage:
         self.wait_for(partial(mirror.register_beside, self.operators))
         self.mirror = mirror.Mirror(self.launcher, self.clock)
         self.wait_for(self.mirror.unsettled)
+
+    def meet_neighbours(self) -> None:
+        neighbours = Neighbours(self.network)
+        self.wait_for(neighbours.set_up)
+        neighbours.crash()
+        self.wait_for(neighbours.unreplaced)
+        self.wait_for(neighbours.unevicted)
+        neighbours.clean_up()
 
     def register_crowd(self) -> list[str]:
         for zone, number in itertools.product(ZONES, range(self.plan.crowd)):

@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from cast import NODES, zone_of
+from cast import LEASE, NODES, zone_of
 from clock import Clock
 from network import Network
 from plan import Plan, both_ways
@@ -16,6 +16,8 @@ KEPT_APP = "acknowledged"
 REPLACEMENTS = 30
 FOREIGN_APP = "of-staging"
 FORGOTTEN_APP = "forgotten"
+# Its two instances have leases, so a store of half an hour leaves them out.
+RETURNING_APP = "returning"
 # A node with an older store waits for its seeds without a limit.
 WEEK_HOURS = 7 * 24
 
@@ -33,7 +35,7 @@ def write(node: str, route: str, app: str, host: str, lease: str = "permanent") 
 def hosts(node: str, app: str) -> list[str]:
     apps = Connection(node, 5).native("GET", "fetchs", appid=app, status=1)
     zones = apps.get(app, {}).get("instances", {})
-    return [each["hostname"] for zone in zones.values() for each in zone]
+    return sorted(each["hostname"] for zone in zones.values() for each in zone)
 
 
 def differing(app: str, wanted: list[str], nodes: Sequence[str] = NODES) -> list[str]:
@@ -73,6 +75,7 @@ class Stores:
             self.kill_after_writes()
             self.start(NODES)
             self.wait_for(self.unsettled)
+            self.return_without_leases()
         self.return_from_old_stores()
         self.return_with_forgotten_instance()
 
@@ -99,6 +102,29 @@ class Stores:
             for route, host in reversed(writes) if self.plan.registers_last else writes:
                 self.wait_for(partial(write, self.writer, route, KEPT_APP, host))
         kill_at_once(list(self.nodes.values()))
+
+    def return_without_leases(self) -> None:
+        register = partial(write, self.writer, "register", RETURNING_APP, lease="1h")
+        for host in ("one", "two"):
+            self.wait_for(partial(register, host))
+        self.wait_for(partial(differing, RETURNING_APP, ["one", "two"]))
+        for node in self.nodes.values():
+            node.stop()
+        for node in self.nodes.values():
+            node.age_store(0.5)
+        # After a lease, a node takes itself for complete.
+        end = time.monotonic() + LEASE
+        self.start(NODES)
+        self.wait_for(partial(register, "one"))
+        self.wait_for(self.unsettled)
+        for name in NODES:
+            with contextlib.suppress(Refused):
+                if (listed := hosts(name, RETURNING_APP)) and time.monotonic() < end:
+                    raise RuntimeError(f"{name} gives {listed} as the whole list")
+        self.wait_for(partial(register, "two"))
+        self.wait_for(partial(differing, RETURNING_APP, ["one", "two"]))
+        for host in ("one", "two"):
+            self.wait_for(partial(write, self.writer, "cancel", RETURNING_APP, host))
 
     def return_from_old_stores(self) -> None:
         """One store has the only copy of the last writes."""

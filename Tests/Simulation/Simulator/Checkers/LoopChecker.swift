@@ -133,6 +133,8 @@ final class LoopChecker: Checker {
         for (key, isSameZone) in LoopChecker.writes(of: call.request) {
             // A node may tell of its own instance at any time.
             if key.packed[key.appid.range].elementsEqual(BilibiliNode.nodesAppID) { continue }
+            // No checker sees the neighbour's writes.
+            if key.app == Neighbour.twinKey.app { continue }
             let lane = Lane(road: road, key: key)
             sent[lane, default: 0] += 1
             if world.phase == .settled, !isDisputed(key, world) {

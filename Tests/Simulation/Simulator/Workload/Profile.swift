@@ -18,6 +18,7 @@ struct Profile {
         var timeout: Int64 = 2
         var failures: Int64 = 2
         var successes: Int64 = 1
+        /// The default of a permanent instance.
         var mustPassFirst = false
     }
 
@@ -70,7 +71,7 @@ struct Profile {
     var declared: [InstanceContent.Entry] {
         let check = probe.map {
             "\($0.target) interval=\($0.interval)s timeout=\($0.timeout)s failures=\($0.failures) "
-                + "successes=\($0.successes) initial=\($0.mustPassFirst ? "critical" : "passing")"
+                + "successes=\($0.successes)" + ($0.mustPassFirst ? "" : " initial=passing")
         }
         let values = [
             (Declarations.checkKey, check),

@@ -34,6 +34,12 @@ extension World {
                 .input(host: host.index, incarnation: host.incarnation, input),
                 at: now + TimeSpan.millisecond)
         }
+        if let port = port(ofNeighbour: index) {
+            let input = Input.checked(run.id, port == .open ? .connected : .failed("refuses"))
+            return queue.push(
+                .input(host: host.index, incarnation: host.incarnation, input),
+                at: now + TimeSpan.millisecond)
+        }
         let provider = providers[index]
         let isUp = provider.state == .alive
         let result: CheckRun.Result =

@@ -94,9 +94,10 @@ extension World {
         guard let index = Int(String(decoding: digits[4], as: UTF8.self)) else {
             return fail("world", "\(host.name) probes what is no provider")
         }
-        let result = port(of: providers[index], from: host)
+        let result = port(ofNeighbour: index) ?? port(of: providers[index], from: host)
         trace.add(now, host.name, "probes", "p\(index): \(result)")
-        see(.probed(host, provider: index, result))
+        if index < providers.count { see(.probed(host, provider: index, result)) }
+        if index == Neighbour.original { see(.probedTwin(host, result)) }
         queue.push(
             .input(
                 host: host.index, incarnation: host.incarnation,

@@ -89,6 +89,10 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case closedFirewall = "closed-firewall"
     /// The whole cluster returns from the disks of its `Backstory`, in a partition.
     case longOutage = "long-outage"
+    /// A load test abandons its instances in another env; see `Neighbour`.
+    case loadTests = "load-tests"
+    /// A machine crashes while its clone sends heartbeats under the same name.
+    case twins
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -101,7 +105,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// The kinds whose plan is drawn once, and that come with another kind or with a past.
     static let once: Set<FaultKind> = [
         .outages, .brokenNode, .correctedClock, .thinLinks, .successors, .farClients,
-        .closedFirewall, .longOutage,
+        .closedFirewall, .longOutage, .loadTests, .twins,
     ]
 
     /// Kinds that are drawn together, each with the same chance. The others have a stream of their
@@ -160,6 +164,7 @@ enum Fault {
     case tenant(Int, Tenant.Action, host: Int)
     case successor(Successor.Action, host: Int)
     case migrant(Migrant.Action, host: Int)
+    case neighbour(Neighbour.Action, host: Int)
     /// All providers lose their connections.
     case restartProxy
     /// A provider does something now; for scripts.

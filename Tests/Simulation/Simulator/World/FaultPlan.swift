@@ -129,6 +129,9 @@ struct FaultPlan {
         case .traffic:
             for (time, fault) in drawTrafficRules(options, &random) { add(time, fault) }
         case .outages: for (time, fault) in drawOutage(options, hosts, &random) { add(time, fault) }
+        case .loadTests: add(from / 4 + TimeSpan.second, .neighbour(.abandon, host: host))
+        case .twins:
+            faults += Neighbour.drawTwins(options, hostCount: hosts.count, &random)
         case .kills: add(from, .restartProxy)
         case .firewalls:
             add(from, .firewall(from: host, to: other, isOn: true))

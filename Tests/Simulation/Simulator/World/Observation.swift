@@ -35,6 +35,9 @@ enum Observation {
     /// The process of a provider is about to end.
     case killed(provider: Int)
     case probed(Host, provider: Int, Probe.Result)
+    /// The same for the machine that has a clone, and the response to the clone's heartbeat.
+    case probedTwin(Host, Probe.Result)
+    case cloneRenewed(Host, isFound: Bool)
     case checked(Host, provider: Int)
     /// A way between nodes, or to a machine, may have opened or closed.
     case rewired

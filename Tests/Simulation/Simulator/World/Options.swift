@@ -114,6 +114,13 @@ package struct Options: Sendable {
         {
             addFarClients()
         }
+        var neighbours = SplitMix64(seed: seed, stream: 31)
+        if faults.isSuperset(of: [.checks, .kills]), neighbours.chance(400) {
+            faults.insert(.twins)
+        }
+        if !faults.isEmpty, !faults.contains(.thinLinks), neighbours.chance(100) {
+            faults.insert(.loadTests)
+        }
         var disks = SplitMix64(seed: seed, stream: 20)
         if faults.contains(.stores), bilibiliNodes.isEmpty,
             faults.isDisjoint(with: Self.hidingStores)
@@ -278,6 +285,7 @@ package struct Options: Sendable {
         case .farClients:
             if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
             addFarClients()
+        case .twins: faults.formUnion([.checks, .kills])
         case .kills: if random.chance(500) { faults.formIntersection(CrashChecker.healthy) }
         default: break
         }

@@ -1,15 +1,19 @@
 extension World {
     /// The checkers that understand the faults of the world.
     static func checkers(for options: Options) -> [any Checker] {
-        let all =
-            [AnswerChecker(), ConvergenceChecker()] + mechanisms(options.faults)
-            + guarantees(options)
-            + (options.faults.contains(.thinLinks) ? [BatchChecker(), PacingChecker()] : [])
-            + (options.faults.contains(.mirrors) ? [CopyChecker()] : [])
-            + (options.faults.contains(.stores) ? [StoreChecker(), DurabilityChecker()] : [])
-            + (options.faults.contains(.traffic) ? [TrafficChecker(), ShapingChecker()] : [])
-            + (options.faults.isDisjoint(with: OvertakingChecker.unjudged)
-                ? [OvertakingChecker()] : [])
+        var all: [any Checker] = [AnswerChecker(), ConvergenceChecker()]
+        all += mechanisms(options.faults) + guarantees(options)
+        let faults = options.faults
+        if faults.contains(.thinLinks) { all += [BatchChecker(), PacingChecker()] }
+        if faults.contains(.twins) { all.append(TwinChecker()) }
+        if faults.contains(.mirrors) { all.append(CopyChecker()) }
+        if faults.contains(.stores) {
+            all += [StoreChecker(), DurabilityChecker()]
+        } else if options.bilibiliNodes.isEmpty {
+            all.append(PartialListChecker())
+        }
+        if faults.contains(.traffic) { all += [TrafficChecker(), ShapingChecker()] }
+        if faults.isDisjoint(with: OvertakingChecker.unjudged) { all.append(OvertakingChecker()) }
         return all.filter { $0 is Facts || $0.name == options.onlyChecker ?? $0.name }
     }
 

@@ -59,6 +59,7 @@ extension World {
             carryOut(action, of: Tenant(index, options), at: hosts[host])
         case .migrant(let action, let host): carryOut(action, at: hosts[host])
         case .successor(let action, let host): carryOut(action, at: hosts[host])
+        case .neighbour(let action, let host): carryOut(action, at: hosts[host])
         case .restartProxy: for index in providers.indices { hangUp(index) }
         case .act(let provider, let action): act(provider, action)
         }

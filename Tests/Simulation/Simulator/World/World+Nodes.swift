@@ -220,6 +220,7 @@ extension World {
 
     private func answer(_ id: RequestID, _ answer: Outcome, _ host: Host) {
         if id == World.operatorRequest {
+            operatorCode = Delivery.code(answer)
             if case .drained(let report) = answer { see(.drained(host, report)) }
             if case .steered(let report) = answer { see(.steered(report)) }
             return

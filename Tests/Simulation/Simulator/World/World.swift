@@ -41,6 +41,9 @@ package final class World {
     var writing: Writing?
     /// The host that is taking an operator's drain or traffic rule right now.
     var actingHost: Host?
+    /// The code of the last response to a request that has no sender.
+    var operatorCode = 0
+    var hasTwinCrashed = false
 
     package struct Failure: Error, Sendable {
         package let check: String
@@ -166,6 +169,8 @@ package final class World {
         if hosts.contains(where: { $0.own?.node.isProtectedAtStart == true }) {
             end += options.startupProtection
         }
+        // The same goes for lists that are withheld.
+        if hosts.contains(where: { $0.own?.node.withholdsLists == true }) { end += TimeSpan.minute }
         // A node that protects its instances must still learn that they renew again.
         if hosts.contains(where: { $0.own?.node.isSelfPreserving == true }) {
             end = max(end, now + options.lease / 3 + 15 * TimeSpan.second)

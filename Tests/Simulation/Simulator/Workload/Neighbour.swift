@@ -1,0 +1,89 @@
+import DiscoveryCore
+
+/// What goes on in the env of a test, beside the providers.
+enum Neighbour {
+    enum Action {
+        /// A load test registers many instances, and never renews them.
+        case abandon
+        /// A machine registers, and later crashes without a hang-up.
+        case register, crash
+        /// A clone of that machine renews under the same name, and registers if it is told to.
+        case renewAsClone
+    }
+
+    static let env = Array("test".utf8)
+    /// The numbers that the machine and its clone have in their addresses.
+    static let original = 250
+    static let clone = 251
+    static let twinKey = key(number: original)
+
+    static func key(number: Int) -> InstanceKey {
+        let key = InstanceKey(
+            env: env, appid: Array("load".utf8), zone: Array(Host.zoneName(0).utf8),
+            hostname: Array("h\(number)".utf8))
+        guard let key else { preconditionFailure("the names are short") }
+        return key
+    }
+
+    /// The clone stays with one host, and the machine may have another.
+    static func drawTwins(_ options: Options, hostCount: Int, _ random: inout SplitMix64)
+        -> [(TimeSpan, Fault)]
+    {
+        let (home, other) = (random.number(0...hostCount - 1), random.number(0...hostCount - 1))
+        let start = random.time(2 * TimeSpan.second...8 * TimeSpan.second)
+        let crash = start + random.time(2 * TimeSpan.second...10 * TimeSpan.second)
+        let beats = (1...10).map { start + $0 * 3 * TimeSpan.second }
+        return [
+            (start, .neighbour(.register, host: home)), (crash, .neighbour(.crash, host: home)),
+        ]
+            + beats.map { ($0, .neighbour(.renewAsClone, host: other)) }
+    }
+}
+
+extension World {
+    func carryOut(_ action: Neighbour.Action, at host: Host) {
+        if action == .crash { hasTwinCrashed = true }
+        guard host.own != nil, host.isListening, !host.isPaused, !host.isStopping,
+            options.bilibiliNodes.isEmpty, phase == .faults
+        else { return }
+        trace.add(now, host.name, "neighbour", "\(action)")
+        switch action {
+        case .abandon:
+            for number in 0..<2 * options.providers {
+                register(Neighbour.key(number: number), from: number, at: host)
+            }
+        case .register: register(Neighbour.twinKey, from: Neighbour.original, at: host)
+        case .crash: break
+        case .renewAsClone:
+            var batch = Batch()
+            let renewal = Renewal(key: batch.store(Neighbour.twinKey.packed))
+            perform(.renew(renewal), from: Neighbour.clone, at: host, &batch)
+            see(.cloneRenewed(host, isFound: operatorCode == 0))
+            if operatorCode != 0 { register(Neighbour.twinKey, from: Neighbour.clone, at: host) }
+        }
+    }
+
+    /// Nil for the machine of a provider.
+    func port(ofNeighbour number: Int) -> Probe.Result? {
+        if number < Neighbour.original { return nil }
+        return number == Neighbour.original && hasTwinCrashed ? .refused(port: 80) : .open
+    }
+
+    private func register(_ key: InstanceKey, from number: Int, at host: Host) {
+        var batch = Batch()
+        let content = Names.content(provider: number, revision: 0)
+        let registration = Registration(key: key, content: content, status: .up)
+        perform(.register(registration), from: number, at: host, &batch)
+    }
+
+    private func perform(
+        _ operation: Operation, from number: Int, at host: Host, _ batch: inout Batch
+    ) {
+        var operation = operation
+        if number >= Neighbour.original {
+            operation.attach(Channel(id: .max - UInt32(number), source: (1, UInt64(number))))
+        }
+        batch.inputs.append(.requested(World.operatorRequest, operation))
+        step(host, batch)
+    }
+}
