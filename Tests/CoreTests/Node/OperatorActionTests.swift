@@ -371,7 +371,7 @@ import Testing
         }
         var asked = IDQuery(
             env: query.env, id: query.id, machine: query.machine,
-            purpose: isRegistration ? .register(address: query.machine) : .other)
+            purpose: isRegistration ? .register(address: query.machine) : .deregister)
         asked.addresses = .unique
         let found = rig["d1"].node.lookUp(.id(asked)) { _ in true }
         #expect(found.instance?.key == key("a", zone: "sh002") && !found.hasSiblings)

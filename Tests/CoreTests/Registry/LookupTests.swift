@@ -101,7 +101,36 @@ import Testing
         _ = node.register("replica", metadata: probed)
         let found = lookUp(from: "10.0.0.1", .register(address: Array("10.0.0.4".utf8)))
         #expect(found.instance == nil && found.replaced.map(\.host).sorted() == ["moved", "own"])
-        #expect(lookUp(from: "10.0.0.1").hasSiblings && !lookUp(from: "10.0.0.2").hasSiblings)
+        #expect(lookUp(from: "10.0.0.1", .deregister).hasSiblings)
+        #expect(!lookUp(from: "10.0.0.2", .deregister).hasSiblings)
+    }
+
+    @Test(arguments: [("sh001", "10.0.0.7"), ("sh002", "10.0.0.1")])
+    func `a deregistration reaches another machine or zone only for a dead service`(
+        zone: String, caller: String
+    ) {
+        node.announce("d1")
+        let metadata = [
+            (ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, "web.internal\n10.0.0.1"),
+            (Declarations.checkKey, "ttl=5s"),
+        ]
+        _ = node.register("a", zone: zone, metadata: metadata)
+        #expect(find(from: caller, .deregister) == "none")
+        #expect(find(from: caller, .heartbeat) == "\(zone)/a")
+        #expect(find(from: caller, .deregister, reach: .any) == "\(zone)/a")
+        #expect(find(from: "10.0.0.1", .deregister, addresses: .unique) == "\(zone)/a")
+        node.wait(10 * TimeSpan.second)
+        #expect(find(from: caller, .deregister) == "\(zone)/a")
+    }
+
+    @Test func `a caller that states its zone has its services there`() {
+        for zone in ["sh002", "sh001"] { register("a", zone: zone, hosts: "10.0.0.1") }
+        var query = IDQuery(
+            env: Array("dev".utf8), id: Array("web".utf8), machine: Array("10.0.0.1".utf8),
+            purpose: .deregister)
+        query.zone = Array("sh002".utf8)
+        let found = node.node.lookUp(.id(query)) { _ in true }
+        #expect(found.instance?.key == key("a", zone: "sh002"))
     }
 
     @Test func `a dead predecessor at the caller's address does not mask its successor`() {

@@ -21,6 +21,21 @@ extension SideBySideTests {
             #expect(try node.hostnames("web").count == left)
         }
 
+        @Test func `a starting replica removes nothing of one that has registered a host name`()
+            throws
+        {
+            let node = try NodeProcess(Self.settings)
+            let body =
+                #"{"Name":"web","Address":"a.invalid","Check":{"TTL":"1h","Status":"passing"}}"#
+            try node.agent("service/register", body, source: 2)
+            for path in ["check/deregister/service:web", "service/deregister/web"] {
+                #expect(try node.agent(path, source: 3).status == 200)
+                #expect(try node.get("/v1/health/checks/web").json.list.count == 1)
+            }
+            try node.agent("service/deregister/web", source: 2)
+            #expect(try node.hostnames("web") == [])
+        }
+
         @Test func `a new address replaces the old one, and keeps the maintenance`() throws {
             let node = try NodeProcess(Self.settings)
             for host in [11, 12] {
@@ -49,10 +64,13 @@ extension SideBySideTests {
                 try node.agent("service/register", Self.web, source: 2)
                 #expect(try eventually { try counts() == [index + 1, index + 1] })
             }
-            for left in [1, 0] {
-                try group[1].agent("service/deregister/web", source: 2)
-                #expect(try eventually { try counts() == [left, left] })
-            }
+            for _ in 0..<2 { try group[1].agent("service/deregister/web", source: 2) }
+            // The later write shows that the deregistrations have arrived.
+            try group[1].agent("service/register", #"{"Name":"later"}"#)
+            #expect(try eventually { try group[0].hostnames("later").count == 1 })
+            #expect(try eventually { try counts() == [1, 1] })
+            try group[0].agent("service/deregister/web", source: 2)
+            #expect(try eventually { try counts() == [0, 0] })
             let timed = #"{"Name":"web","Check":{"TTL":"5s"}}"#
             try group[0].agent("service/register", timed, source: 2)
             try group[0].agent("service/maintenance/web?enable=true", source: 2)

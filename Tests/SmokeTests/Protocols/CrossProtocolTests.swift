@@ -119,7 +119,8 @@ extension SmokeTests {
                     try group[step % 3].agent(paths[step % 2], body, source: source).status == 200)
             }
             try expectEverywhere([1])
-            #expect(try group[0].agent("service/deregister/demo.app", source: 2).status == 200)
+            // A deregistration must come from the address of the last registration.
+            #expect(try group[0].agent("service/deregister/demo.app", source: 3).status == 200)
             try expectEverywhere([])
         }
 

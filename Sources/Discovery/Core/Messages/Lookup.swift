@@ -21,13 +21,16 @@ package struct IDQuery: Sendable {
         /// The machine gives the ID to a service at this address.
         case register(address: [UInt8])
         case heartbeat
+        /// The machine removes a service or one of its checks.
+        case deregister
         case other
     }
 
     /// Which services of other machines an ID means, if the caller's has none.
     package enum Reach: String, CaseIterable, Sendable {
         case machine
-        /// The only one with the ID, if it is dead or has registered through a proxy.
+        /// The only one with the ID, if it is dead. Any request but a deregistration also reaches a
+        /// living service that has registered through a proxy.
         case guarded
         /// The only one with the ID.
         case any
@@ -46,6 +49,8 @@ package struct IDQuery: Sendable {
     /// The caller's address.
     package let machine: [UInt8]
     package let purpose: Purpose
+    /// The caller's zone; nil: that of the node.
+    package var zone: [UInt8]?
     package var reach = Reach.guarded
     package var addresses = Addresses.unknown
 

@@ -81,16 +81,16 @@ extension Node {
         _ search: Registry.IDSearch, _ result: inout LookupResult, _ admits: (AppKey) -> Bool
     ) -> [Slot] {
         guard case .register(let address) = search.query.purpose else {
-            let own = registry.ownServices(search, admits)
-            if !own.isEmpty, search.query.purpose == .other {
+            let wall = result.hasUnreachablePeer ? nil : result.wall
+            var own = registry.ownServices(search, admits)
+            own.removeAll { [registry] in registry.isOutOfReach($0, search, judgingAt: wall) }
+            if !own.isEmpty, search.query.purpose == .deregister {
                 let all = registry.allServices(search, isLocal: true, admits)
                 result.hasSiblings = all.contains { [registry] other in
                     !own.contains { $0 == other || registry.isDuplicate(other, of: $0, search) }
                 }
             }
-            if !own.isEmpty { return own }
-            return registry.foreignServices(
-                search, judgesDeath: !result.hasUnreachablePeer, at: result.wall, admits)
+            return own.isEmpty ? registry.foreignServices(search, judgingAt: wall, admits) : own
         }
         let entries = checks.entries
         let (same, replaced, elsewhere) = registry.predecessors(

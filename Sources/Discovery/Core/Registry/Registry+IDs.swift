@@ -1,8 +1,10 @@
 /// The rule for which service a machine means by an ID.
 ///
 /// 1. The machine's own: the service at its address, or else those that it has registered. The
-///    node's zone comes first.
-/// 2. Or else the only one with the ID, if `IDQuery.Reach` allows that.
+///    caller's zone comes first.
+/// 2. Or else the only one with the ID, if `IDQuery.Reach` allows that. In Consul no machine can
+///    remove the service of another, so a deregistration leaves a living service of another machine
+///    or zone alone.
 /// 3. A registration replaces the service at its address, and those that the machine has registered
 ///    at other addresses, unless they are alive: then the caller is a proxy before replicas.
 extension Registry {
@@ -11,7 +13,7 @@ extension Registry {
         let query: IDQuery
         /// The hash of env and ID.
         let subject: UInt64
-        /// The node's zone.
+        /// The caller's zone.
         let zone: [UInt8]
     }
 
@@ -24,7 +26,7 @@ extension Registry {
     func search(for query: IDQuery, in zone: String) -> IDSearch {
         IDSearch(
             query: query, subject: externalIDs.subject(env: query.env.span, id: query.id.span),
-            zone: Array(zone.utf8))
+            zone: query.zone ?? Array(zone.utf8))
     }
 
     /// Rule 1. Several are replicas behind a proxy.
@@ -45,10 +47,16 @@ extension Registry {
         return []
     }
 
-    /// Rule 2. `judgesDeath`: false while the node may be wrong about which services are dead.
-    func foreignServices(
-        _ search: IDSearch, judgesDeath: Bool, at wall: WallTime, _ admits: (AppKey) -> Bool
-    ) -> [Slot] {
+    /// Rule 2, for a service of rule 1: in another zone, its address may be another machine's.
+    func isOutOfReach(_ slot: Slot, _ search: IDSearch, judgingAt wall: WallTime?) -> Bool {
+        search.query.purpose == .deregister && search.query.addresses != .unique
+            && !search.isLocal(self[slot].key) && !mayTake(slot, search, judgingAt: wall)
+    }
+
+    /// Rule 2.
+    func foreignServices(_ search: IDSearch, judgingAt wall: WallTime?, _ admits: (AppKey) -> Bool)
+        -> [Slot]
+    {
         let (query, isHeartbeat) = (search.query, search.query.purpose == .heartbeat)
         if query.reach == .machine { return [] }
         let all = slots(
@@ -60,9 +68,8 @@ extension Registry {
             externalIDs.removal(of: name(search, query.machine, $0), in: self[slot].key)
         }
         if removed.contains(where: { self[slot].registered <= $0 }) { return [] }
-        if !ids.isDirect { return all }
-        if isHeartbeat { return [] }
-        return query.reach == .any || (judgesDeath && isDead(self[slot], at: wall)) ? all : []
+        if !ids.isDirect, query.purpose != .deregister { return all }
+        return !isHeartbeat && mayTake(slot, search, judgingAt: wall) ? all : []
     }
 
     /// Rule 3.
@@ -88,7 +95,7 @@ extension Registry {
             && one.packed[one.hostname.range] == two.packed[two.hostname.range]
     }
 
-    /// All that the machine has with the ID. `isLocal`: only in the node's zone.
+    /// All that the machine has with the ID. `isLocal`: only in the caller's zone.
     func allServices(_ search: IDSearch, isLocal: Bool, _ admits: (AppKey) -> Bool) -> [Slot] {
         let machine = search.query.machine
         return services(at: machine, as: .address, search, isLocal, admits)
@@ -124,7 +131,12 @@ extension Registry {
         return newest(of: all).first.flatMap { $0 == slot ? nil : $0 }
     }
 
-    private func isDead(_ instance: Instance, at wall: WallTime) -> Bool {
+    /// Whether a request reaches the service of another machine, which must usually be dead.
+    /// `wall`: nil while the node may be wrong about which services are dead.
+    private func mayTake(_ slot: Slot, _ search: IDSearch, judgingAt wall: WallTime?) -> Bool {
+        if search.query.reach == .any { return true }
+        guard let wall else { return false }
+        let instance = self[slot]
         let isWaiting = instance.clientStatus == .waiting
         let mayBeStarting = isWaiting || instance.declared.checks.contains(where: \.startsCritical)
         if mayBeStarting, wall - instance.registered < Self.startTime { return false }
@@ -153,15 +165,14 @@ extension Registry {
         externalIDs.name(search.subject, host: host.span, rank: role.rawValue)
     }
 
-    /// `isLocal`: only those in the node's zone.
+    /// `isLocal`: only those in the caller's zone.
     private func slots(
         named name: UInt64, _ search: IDSearch, _ isLocal: Bool, countMax: Int,
         _ admits: (AppKey) -> Bool
     ) -> [Slot] {
         var found: [Slot] = []
         for slot in externalIDs.slots(of: name) where found.count < countMax {
-            let key = self[slot].key
-            if isLocal, !key.packed[key.zone.range].elementsEqual(search.zone) { continue }
+            if isLocal, !search.isLocal(self[slot].key) { continue }
             if admits(apps[Int(app(of: slot))].key) { found.append(slot) }
         }
         return found
@@ -169,7 +180,11 @@ extension Registry {
 }
 
 extension Registry.IDSearch {
-    /// For each pass of a search, whether it is limited to the node's zone.
+    fileprivate func isLocal(_ key: InstanceKey) -> Bool {
+        key.packed[key.zone.range].elementsEqual(zone)
+    }
+
+    /// For each pass of a search, whether it is limited to the caller's zone.
     fileprivate var passes: [Bool] {
         switch query.addresses {
         case .unique: [false]

@@ -27,16 +27,16 @@ struct ConsulAgent {
             env: try caller.env(namespace), id: Array(id.text.utf8),
             machine: Array(caller.address.utf8),
             purpose: purpose)
-        (asked.reach, asked.addresses) = (rule.reach, rule.addresses)
+        (asked.zone, asked.reach, asked.addresses) = (caller.zone, rule.reach, rule.addresses)
         return asked
     }
 
     func find(
-        _ id: ConsulID, isForRead: Bool = false,
+        _ id: ConsulID, to purpose: IDQuery.Purpose = .other, isForRead: Bool = false,
         orElse missing: @escaping (LookupResult) throws(Rejection) -> Decoded,
         then step: @escaping Step
     ) throws(Rejection) -> Decoded {
-        .lookup(.id(try idQuery(id, .other))) { found, batch throws(Rejection) in
+        .lookup(.id(try idQuery(id, purpose))) { found, batch throws(Rejection) in
             // No machine reaches the checks of another, dead or not.
             if let instance = found.instance,
                 !instance.key.isOfMachine || instance.isRegistered(at: caller.address)
@@ -104,14 +104,12 @@ struct ConsulAgent {
     /// The node may not have heard of the caller's last registration, so the ID gets a tombstone
     /// too, unless that would also hit services which stay.
     func deregister(service id: String) throws(Rejection) -> Decoded {
-        let asked = try idQuery(.service(id), .other)
+        let asked = try idQuery(.service(id), .deregister)
         return .lookup(.id(asked)) { found, batch throws(Rejection) in
             if found.instance == nil { try Self.checkAbsent(.service(id), found) }
-            let isInAnyZone =
-                rule.addresses == .unique || (rule.addresses == .unknown && found.instance == nil)
             var cancellation = Cancellation(key: batch.store(found.instance?.key.packed ?? []))
             cancellation.tombstones = IDTombstone.keys(
-                of: asked, in: isInAnyZone ? nil : caller.zone,
+                of: asked, in: rule.addresses == .unique ? nil : caller.zone,
                 scopes: found.hasSiblings ? [] : found.scopes)
             return .operation(.cancel(cancellation))
         }
@@ -243,9 +241,9 @@ struct ConsulAgent {
             return .operation(.register(try checks.amendment(of: instance, context)))
         }
         return try find(
-            .ttl(id),
+            .ttl(id), to: .deregister,
             orElse: { _ throws(Rejection) in
-                try find(.check(id), orElse: Self.missed(200, ""), then: removal)
+                try find(.check(id), to: .deregister, orElse: Self.missed(200, ""), then: removal)
             }, then: removal)
     }
 }

@@ -131,12 +131,13 @@ struct Authorizer {
         switch query.purpose {
         case .heartbeat where isMissing || principal.isAnonymous:
             own.add(namesakes: queue.look { $0.namesakes(of: query) })
-        case .other where isMissing && principal.isAnonymous:
-            guard let app = queue.look({ $0.lookUp(lookup) { _ in true } }).app,
+        case .deregister, .other:
+            guard isMissing, principal.isAnonymous,
+                let app = queue.look({ $0.lookUp(lookup) { _ in true } }).app,
                 rights.refuse(principal, .write, app, to: caller) != nil
             else { break }
             throw Rejection("Permission denied", refusal: .forbidden)
-        case .register, .heartbeat, .other: break
+        case .register, .heartbeat: break
         }
         return own
     }

@@ -86,11 +86,15 @@ struct Tenant {
             switch action {
             case .register: .register(address: Array(address.utf8))
             case .report: .heartbeat
+            case .deregister: .deregister
             default: .other
             }
-        return IDQuery(
+        var query = IDQuery(
             env: Names.env, id: Array((action == .report ? Self.ids.check : Self.ids.service).utf8),
             machine: Array(address.utf8), purpose: purpose)
+        // A deregistration states the machine's zone, as `forward` does at a node of another zone.
+        if action == .deregister { query.zone = Array(Host.zoneName(zone).utf8) }
+        return query
     }
 }
 
@@ -115,7 +119,7 @@ extension World {
         let found = own.node.lookUp(lookup) { _ in true }
         var batch = Batch()
         guard found.isComplete,
-            let operation = operation(action, of: tenant, found, at: host, &batch)
+            let operation = operation(action, of: tenant, found, &batch)
         else { return }
         trace.add(now, host.name, "operator", "\(action) \(Names.text(key))")
         see(.commanded(host, tenant, action, held: found.instance))
@@ -126,7 +130,7 @@ extension World {
 
     /// Nil if the request is refused, because the node lacks the service.
     private func operation(
-        _ action: Tenant.Action, of tenant: Tenant, _ found: LookupResult, at host: Host,
+        _ action: Tenant.Action, of tenant: Tenant, _ found: LookupResult,
         _ batch: inout Batch
     ) -> Operation? {
         func set(_ entry: InstanceContent.Entry, check: UInt8? = nil) -> Operation? {
@@ -145,9 +149,9 @@ extension World {
             return .register(registration)
         case .deregister:
             var cancellation = Cancellation(key: batch.store(found.instance?.key.packed ?? []))
+            let query = tenant.query(for: action)
             cancellation.tombstones = IDTombstone.keys(
-                of: tenant.query(for: action),
-                in: found.instance == nil ? nil : Array(host.zoneName.utf8), scopes: found.scopes)
+                of: query, in: query.zone, scopes: found.scopes)
             return .cancel(cancellation)
         case .report: return set(.init(key: Array("report".utf8), value: mark), check: 0)
         case .changeChecks:
