@@ -152,7 +152,7 @@ extension SideBySideTests {
             #expect(!node.child.errors.text.contains("good: a check"))
         }
 
-        @Test func `a check that keeps a dead service listed for a day is logged`() throws {
+        @Test func `a check that keeps a dead service listed for a week is logged`() throws {
             let checks = #"[{"TTL":"1h","DeregisterCriticalServiceAfter":"1m"},{"TTL":"1h"}]"#
             try node.agent("service/register", #"{"Name":"web","Checks":\#(checks)}"#)
             #expect(logs("service:web:2 has no DeregisterCriticalServiceAfter"))

@@ -16,7 +16,7 @@ struct ConsulChecks {
     /// Consul removes nothing sooner.
     private static let removalMillisecondsMin = 60_000
     /// In Consul a dead host's services end with its agent. Here nothing else would remove them.
-    private static let removalMillisecondsUsual = 86_400_000
+    private static let removalMillisecondsUsual = 7 * 86_400_000
     private static let removalMillisecondsMax = 30 * 86_400_000
 
     init(fixed: FixedCheck...) { self.fixed = fixed }
@@ -48,7 +48,7 @@ struct ConsulChecks {
             let other = checks.first(where: { $0.removeAfter == nil })
         else { return nil }
         return "the check \(Message.quote(other.id)) has no DeregisterCriticalServiceAfter, so a "
-            + "dead service stays listed as critical for a day; give each check that setting"
+            + "dead service stays listed as critical for a week; give each check that setting"
     }
 
     /// A TTL check that is there already keeps its state.

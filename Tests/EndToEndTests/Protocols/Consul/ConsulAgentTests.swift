@@ -210,7 +210,7 @@ extension SideBySideTests {
             throws
         {
             for (times, expected) in [
-                (["1s"], "60s"), (["90s", "4m30s"], "270s"), (["1m", ""], "24h"),
+                (["1s"], "60s"), (["90s", "4m30s"], "270s"), (["1m", ""], "168h"),
             ] {
                 let checks = times.map {
                     #"{"TTL":"1h","DeregisterCriticalServiceAfter":"\#($0)"}"#
