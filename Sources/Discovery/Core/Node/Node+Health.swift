@@ -130,15 +130,7 @@ extension Node {
                 cluster.replicateToCheckers(slot, at: step.now)
             case .reviewMachine(let slot, let since):
                 removeIfLeftBehind(slot, since: since, in: &step)
-            case .remove(let slot, let reason):
-                // The deregistration has the version of the instance, so that a registration which
-                // this node has missed outlives it.
-                let old = registry[slot]
-                remove(slot, cancelled: old.version, in: &step)
-                step.record(
-                    .cancelled, old.key, version: old.version, origin: own.origin,
-                    text: Array(reason.utf8))
-                cluster.replicate([old.key], as: .withdrawal, at: step.now)
+            case .remove(let slot, let reason): deregister(slot, because: reason, in: &step)
             }
         }
     }

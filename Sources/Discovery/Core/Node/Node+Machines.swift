@@ -38,6 +38,20 @@ extension Node {
         }
     }
 
+    /// Called for each registration, also a peer's, because the two signs of a move may arrive at
+    /// different nodes. Under ACLs, any team could name another's host and port.
+    mutating func removeMovedServices(
+        shownBy key: InstanceKey, _ content: InstanceContent, in step: inout Step
+    ) {
+        guard content.hasReservedKey, !settings.isolatesApps, let slot = registry.find(key) else {
+            return
+        }
+        for moved in registry.movedServices(shownBy: slot) {
+            step.log(.removed(registry[moved].key))
+            deregister(moved, because: "it has moved, and another app has its address", in: &step)
+        }
+    }
+
     /// The services that the machine of a record has registered itself. Any team can name its
     /// address, and through a catalog the machine too, so under ACLs the source has to be the same.
     private func ownServices(ofRecord slot: Slot) -> [Instance] {

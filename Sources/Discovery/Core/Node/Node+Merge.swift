@@ -17,9 +17,11 @@ extension Node {
         if let slot = own.slot, record.key == own.key { return mergeSelf(record, slot, in: &step) }
         let slot = registry.find(record.key)
         guard let state = record.state else { return mergeByVersion(record, slot, in: &step) }
+        let isRegistration = slot.map { registry[$0].registered } != state.registered
         defer {
             mergePort(of: record, state, isNew: slot == nil, in: &step)
             mergeStart(of: record.key, state, at: slot, in: &step)
+            if isRegistration { removeMovedServices(shownBy: record.key, state.content, in: &step) }
         }
         if let mark = state.content.drainMark { return merge(record, state, mark, in: &step) }
         guard state.content.hasReservedKey || slot.map({ registry[$0].isCritical }) == true

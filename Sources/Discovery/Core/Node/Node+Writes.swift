@@ -36,6 +36,7 @@ extension Node {
             cancelForClient(slot, in: &step)
             keys.append(replaced)
         }
+        removeMovedServices(shownBy: registration.key, registration.content, in: &step)
         // A registration with a basis is an update, such as a maintenance.
         let priority: Outbox.Priority = registration.basis == nil ? .registration : .withdrawal
         let isLasting = wasPermanent || isPermanent(registration.key)
@@ -217,6 +218,16 @@ extension Node {
         cancelForClient(stored, in: &step)
         for name in keys { applyCancelByID(name, in: &step) }
         acknowledge([key] + keys, as: .withdrawal, lasting: lasting, for: id, in: &step)
+    }
+
+    /// A deregistration that the node has decided on. It has the version of the instance, so that a
+    /// registration which this node has missed outlives it.
+    mutating func deregister(_ slot: Slot, because reason: String, in step: inout Step) {
+        let old = registry[slot]
+        remove(slot, cancelled: old.version, in: &step)
+        step.record(
+            .cancelled, old.key, version: old.version, origin: own.origin, text: Array(reason.utf8))
+        cluster.replicate([old.key], as: .withdrawal, at: step.now)
     }
 
     private mutating func cancelForClient(_ slot: Slot, in step: inout Step) {

@@ -7,6 +7,8 @@
 ///    or zone alone.
 /// 3. A registration replaces the service at its address, and those that the machine has registered
 ///    at other addresses, unless they are alive: then the caller is a proxy before replicas.
+/// 4. A service has moved away once its ID has registered at another machine, and another app has
+///    taken its host and port. Its checks cannot show that, because the other app passes them.
 extension Registry {
     /// A query, with what the node adds to it.
     struct IDSearch {
@@ -86,6 +88,35 @@ extension Registry {
             } + all.filter { other in same.contains { isDuplicate(other, of: $0, search) } }
         guard same.isEmpty, search.query.addresses == .unknown else { return (same, others, []) }
         return (same, others, services(at: address, as: .address, search, false, admits))
+    }
+
+    /// Rule 4: the services that have moved away, among those that this registration concerns.
+    func movedServices(shownBy slot: Slot) -> [Slot] {
+        let (byID, byEndpoint) = rivals(of: slot)
+        let oldest = byID.prefix(Self.candidatesMax) + byEndpoint.prefix(Self.candidatesMax)
+        return Set(oldest).sorted().filter(hasMoved)
+    }
+
+    private func hasMoved(_ slot: Slot) -> Bool {
+        let (since, (byID, byEndpoint)) = (self[slot].registered, rivals(of: slot))
+        // The apps of one process share a port. They start together, and may register again later.
+        let isTaken = byEndpoint.suffix(Self.candidatesMax).contains {
+            let start = min(self[$0].upSince, self[$0].registered)
+            return app(of: $0) != app(of: slot) && start - since >= TimeSpan.minute
+        }
+        return isTaken
+            && byID.contains { app(of: $0) == app(of: slot) && self[$0].registered > since }
+    }
+
+    /// The services with the same ID, and those with the same host and port, oldest first.
+    private func rivals(of slot: Slot) -> (byID: [Slot], byEndpoint: [Slot]) {
+        let (key, content) = (self[slot].key, self[slot].content)
+        guard let id = ExternalIDs(content)?.ids.first,
+            let endpoint = externalIDs.endpoint(of: key, content)
+        else { return ([], []) }
+        let subject = externalIDs.subject(
+            env: key.packed.span.extracting(key.env.range), id: id.span)
+        return (externalIDs.slots(of: subject), externalIDs.slots(of: endpoint))
     }
 
     /// Whether both are one service, which has registered in two zones during a partition.
