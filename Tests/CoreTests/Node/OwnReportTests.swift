@@ -52,13 +52,39 @@ import Testing
         #expect(causes == [[.override], [.override]])
     }
 
-    @Test func `an own report does not replace an override that its node has missed`() {
+    @Test(arguments: ["DOWN", "OUT_OF_SERVICE"], [false, true])
+    func `an own report does not replace an override that its node has missed`(
+        own: String, hasRegisteredAgain: Bool
+    ) {
         register(at: "d1")
         rig.split(["d1"], ["d2"])
         operatorAction(.override, "OUT_OF_SERVICE", at: "d1")
-        report(own: "DOWN", at: "d2")
+        rig.run(seconds: 2)
+        if hasRegisteredAgain { register(at: "d1") }
+        report(own: own, at: "d2")
         endPartition()
         #expect(rig.nodes.allSatisfy { $0.held("a")?.content.hasOperatorOverride == true })
+    }
+
+    @Test(arguments: ["d1", "d2"])
+    func `an own report stays the instance's through a registration`(node: String) {
+        register(at: "d1")
+        rig.split(["d1"], ["d2"])
+        report(own: "DOWN", at: "d1")
+        register(at: node)
+        endPartition()
+        #expect(rig.nodes.allSatisfy { $0.held("a")?.content.hasOwnOverride == true })
+    }
+
+    @Test func `an own report with the version of an equal override of an operator gives way`() {
+        var actions = OperatorActions()
+        actions.override = Array("DOWN".utf8)
+        let versions = ActionVersions(all: RecordVersion(2))
+        let operators = ActionLog(actions, versions)
+        actions.isOwnOverride = true
+        var (one, other) = (ActionLog(actions, versions), operators)
+        let changes = [other.merge(one), one.merge(operators)]
+        #expect(changes == [false, true] && one == operators && other == operators)
     }
 
     @Test(arguments: [["UP", "DOWN"], ["DOWN", "UP"]])

@@ -6,7 +6,7 @@ extension Node {
         var log = removals.cancelVersion(of: key, at: now).map(ActionLog.init) ?? ActionLog()
         if let last = removals.lastRecord(of: key, at: now), let state = last.state {
             var kept = ActionLog(state, version: last.version, known: ActionLog())
-            kept.dropOwnOverride(of: state.content)
+            kept.dropOwnOverride()
             log.merge(kept)
         }
         return log
@@ -21,9 +21,9 @@ extension Node {
         var (log, brought) = (held, state.actions)
         for kind in OperatorActions.Kind.allCases
         where log.actions[kind] == nil && brought[kind] != nil {
-            log.give(kind, brought[kind], version: version)
+            log.give(kind, as: brought, version: version)
         }
-        if registration.endsMaintenance { log.give(.maintenance, nil, version: version) }
+        if registration.endsMaintenance { log.end(.maintenance, version: version) }
         return log.isEmpty || state.setActions(log, clientStatus: state.clientStatus, settings)
     }
 
@@ -37,7 +37,8 @@ extension Node {
             for entry in entries {
                 guard let kind = OperatorActions.Kind(entry) else { continue }
                 let given = change.isOwnReport ? ownReportVersion(at: slot) : version
-                log.give(kind, entry.value.isEmpty ? nil : entry.value, version: given)
+                let actions = entry.value.isEmpty ? OperatorActions() : state.actions
+                log.give(kind, as: actions, version: given)
             }
         }
         let status = change.status ?? registry[slot].clientStatus
@@ -59,9 +60,7 @@ extension Node {
         to record: inout Record, _ state: inout Record.State, _ slot: Slot?, at now: Instant
     ) -> Bool {
         var held = actionLog(of: record.key, slot, at: now)
-        if let slot, registry[slot].upSince != state.upSince {
-            held.dropOwnOverride(of: registry[slot].content)
-        }
+        if let slot, registry[slot].upSince != state.upSince { held.dropOwnOverride() }
         let isMarked = state.content.hasReservedKey
         if slot == nil, isMarked, let cancel = cancelByID(of: record.key, state.content, at: now) {
             held.merge(ActionLog(cancelled: cancel.version))
@@ -87,7 +86,7 @@ extension Node {
     mutating func takeActions(of older: Record, for slot: Slot, in step: inout Step) {
         guard let state = older.state, state.actionVersions?.isEmpty == false else { return }
         var log = ActionLog(state, version: older.version, known: ActionLog())
-        if state.upSince != registry[slot].upSince { log.dropOwnOverride(of: state.content) }
+        if state.upSince != registry[slot].upSince { log.dropOwnOverride() }
         take(log, for: slot, in: &step)
     }
 
@@ -98,7 +97,7 @@ extension Node {
         from old: Slot, to new: Slot, with registration: Registration? = nil, in step: inout Step
     ) {
         var held = registry.actionLog(of: old)
-        if registration?.endsMaintenance == true { held.give(.maintenance, nil, version: .zero) }
+        if registration?.endsMaintenance == true { held.end(.maintenance, version: .zero) }
         let version = registration.map { _ in registry[new].version }
         let (from, to) = (registry[old].key, registry[new].key)
         let isMove = registration?.replaces.contains(from) ?? true
@@ -141,7 +140,7 @@ extension Node {
     ) {
         var passed = ActionLog()
         for kind in OperatorActions.Kind.allCases where held.actions[kind] != nil {
-            passed.give(kind, held.actions[kind], version: version ?? held.versions[kind])
+            passed.give(kind, as: held.actions, version: version ?? held.versions[kind])
         }
         take(passed, for: slot, in: &step)
     }
@@ -163,7 +162,7 @@ extension Node {
 
 extension ActionLog {
     /// An override that an instance has set for itself is not passed on to a successor.
-    fileprivate mutating func dropOwnOverride(of content: InstanceContent) {
-        if content.hasOwnOverride { give(.override, nil, version: .zero) }
+    fileprivate mutating func dropOwnOverride() {
+        if actions.isOwnOverride { end(.override, version: .zero) }
     }
 }

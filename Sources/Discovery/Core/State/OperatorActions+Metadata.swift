@@ -35,6 +35,7 @@ extension OperatorActions {
     init(_ content: InstanceContent, _ versions: ActionVersions?) {
         self.init()
         for kind in Kind.allCases { self[kind] = content.value(for: kind.key).map(Array.init) }
+        isOwnOverride = override != nil && content.hasOwnOverride
         guard keepOut else { return }
         isClientWaiting = versions?.isClientWaiting ?? Self.reportsFailure(content)
     }
@@ -95,8 +96,14 @@ extension Record.State {
             content = content.removing(kind.key)
         }
         let given = OperatorActions.Kind.allCases.filter { log.actions[$0] ?? old[$0] != old[$0] }
-        if !given.isEmpty {
-            let entries = given.map { $0.entry(log.actions[$0]) }
+        var entries = given.map { $0.entry(log.actions[$0]) }
+        let (ownKey, own) = (OperatorActions.ownOverrideKey, log.actions.override ?? [])
+        if !log.actions.isOwnOverride {
+            if content.value(for: ownKey) != nil { content = content.removing(ownKey) }
+        } else if content.value(for: ownKey) != own[...] {
+            entries.append(.init(key: Array(ownKey.utf8), value: own))
+        }
+        if !entries.isEmpty {
             guard let marked = settings.withinLimit(content.merging(entries, keepsOld: true))
             else { return false }
             content = marked

@@ -7,6 +7,8 @@ package struct OperatorActions: Equatable, Sendable {
     package var maintenance: [UInt8]?
     /// The name of the status that takes the place of the client's.
     package var override: [UInt8]?
+    /// Whether the instance has set the override for itself, so that it ends with an eviction.
+    var isOwnOverride = false
     /// Whether the client itself has set status 2, which an action that keeps the instance out
     /// would hide.
     var isClientWaiting = false
@@ -78,19 +80,30 @@ struct ActionLog: Equatable {
 
     var isEmpty: Bool { actions.isEmpty && versions.isEmpty }
 
-    /// `value`: nil ends the action.
-    mutating func give(_ kind: OperatorActions.Kind, _ value: [UInt8]?, version: RecordVersion) {
-        (actions[kind], versions[kind]) = (value, version)
+    /// Gives or ends the action as `given` has it. Who gave an override is part of its value.
+    mutating func give(
+        _ kind: OperatorActions.Kind, as given: OperatorActions, version: RecordVersion
+    ) {
+        (actions[kind], versions[kind]) = (given[kind], version)
+        if kind == .override { actions.isOwnOverride = given.isOwnOverride }
+    }
+
+    mutating func end(_ kind: OperatorActions.Kind, version: RecordVersion) {
+        give(kind, as: OperatorActions(), version: version)
     }
 
     /// Takes the later actions of `other`. Returns whether that has changed the actions in force.
     @discardableResult
     mutating func merge(_ other: ActionLog) -> Bool {
-        var isChanged = false
+        let before = actions
         for kind in OperatorActions.Kind.allCases where other.versions[kind] > versions[kind] {
-            isChanged = isChanged || actions[kind] != other.actions[kind]
-            give(kind, other.actions[kind], version: other.versions[kind])
+            give(kind, as: other.actions, version: other.versions[kind])
         }
-        return isChanged
+        // A node of 1.6 gives an own report the version of an operator's override that is equal.
+        let isSameOverride =
+            versions.override == other.versions.override
+            && actions.override == other.actions.override
+        if isSameOverride, !other.actions.isOwnOverride { actions.isOwnOverride = false }
+        return actions != before
     }
 }

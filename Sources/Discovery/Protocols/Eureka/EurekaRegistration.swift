@@ -109,19 +109,13 @@ struct EurekaRegistration {
     var zone: String? { metadata["zone"] }
 
     /// `override`: one that the registration brings.
-    func content(
-        override: EurekaStatus?, replacing old: Instance? = nil, caller: IPAddress?,
-        _ context: ProtocolContext
-    )
-        throws(Rejection)
-        -> InstanceContent
+    func content(override: EurekaStatus?, caller: IPAddress?, _ context: ProtocolContext)
+        throws(Rejection) -> InstanceContent
     {
         let parts = try parts(caller: caller)
-        let ownOverride = old?.content.hasOwnOverride == true ? old?.actions.override : nil
         let own: [InstanceContent.Entry] = [
             .init(Declarations.leaseKey, "\(leaseSeconds)s"),
             OperatorActions.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
-            .init(key: Array(OperatorActions.ownOverrideKey.utf8), value: ownOverride ?? []),
         ]
         return try context.content(
             region: Array(context.node.region.utf8), version: parts.version, addrs: parts.addrs,

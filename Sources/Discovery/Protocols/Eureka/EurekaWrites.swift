@@ -33,8 +33,7 @@ struct EurekaWrites {
             let registration = Registration(
                 key: try Self.key(of: found),
                 content: try sent.content(
-                    override: old == nil ? sent.override : nil, replacing: old, caller: caller,
-                    context),
+                    override: old == nil ? sent.override : nil, caller: caller, context),
                 status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
             return .operation(.register(registration))
         }
