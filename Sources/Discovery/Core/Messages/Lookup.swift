@@ -6,7 +6,8 @@ package enum Lookup: Sendable {
     /// The same for one app, with its instances.
     case instances(of: AppKey)
     /// The instance with this hostname, in whatever zone. `zone`: where a new one would like to be.
-    case host(AppKey, hostname: [UInt8], zone: String? = nil)
+    /// Unless `isExact`, the instances with the hostname as their alias count if there is none.
+    case host(AppKey, hostname: [UInt8], zone: String? = nil, isExact: Bool = false)
     case id(IDQuery)
     /// The services and the records of a `MachineRecords`, in all zones.
     case machine([UInt8], env: [UInt8])

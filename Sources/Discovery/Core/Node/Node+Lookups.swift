@@ -25,8 +25,9 @@ extension Node {
         case .instances(let key):
             result.app = registry.spelling(of: key, admits: admits)
             result.instances = result.app.flatMap { held($0)?.instances } ?? []
-        case .host(let app, let hostname, let zone):
+        case .host(let app, let hostname, let zone, let isExact):
             slots = registry.slots(of: hostname, in: app)
+            if slots.isEmpty, !isExact { slots = registry.slots(withAlias: hostname, in: app) }
             if slots.isEmpty, isForRenewal,
                 let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)
             {

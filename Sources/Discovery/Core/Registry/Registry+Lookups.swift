@@ -15,6 +15,13 @@ extension Registry {
         return newest(of: keys.compactMap { find($0) })
     }
 
+    func slots(withAlias hostname: [UInt8], in key: AppKey) -> [Slot] {
+        let (alias, env) = (ExternalIDs.alias(hostname: hostname), key.packed.copy(key.env))
+        return machines.instances(withAlias: alias[...], env: env).filter {
+            self[$0].key.app == key
+        }
+    }
+
     /// A client that has registered in two zones means its later registration.
     func newest(of slots: [Slot]) -> [Slot] {
         guard slots.count > 1 else { return slots }

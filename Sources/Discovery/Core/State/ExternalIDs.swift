@@ -4,7 +4,7 @@ package struct ExternalIDs {
     /// The metadata keys of `ids` and `hosts`, with one in a line.
     package static let idsKey = "discovery.ids"
     package static let hostsKey = "discovery.hosts"
-    /// The metadata key of a further name of the machine.
+    /// The metadata key of a further name of the machine, or of the instance; see `alias`.
     package static let aliasKey = "discovery.alias"
     private static let hostsMax = 2
     private static let idsMax = 1 + Declarations.checksMax
@@ -28,6 +28,9 @@ package struct ExternalIDs {
     package static func hosts(address: String, machine: String) -> String {
         address == machine ? machine : "\(address)\n\(machine)"
     }
+
+    /// The value of `aliasKey` for a second hostname. No machine has a space in its name.
+    package static func alias(hostname: [UInt8]) -> [UInt8] { "hostname ".utf8 + hostname }
 
     /// The machine that the registration came from.
     var machine: ArraySlice<UInt8>? { hosts.last }

@@ -63,7 +63,9 @@ struct EurekaList: ResponseEncoder, ListForm {
     {
         let apps = EurekaApp.all(of: instances)
         if case .instance(let id) = kind {
-            guard let instance = apps.lazy.flatMap(\.instances).first(where: { $0.id == id[...] }),
+            let (all, alias) = (apps.lazy.flatMap(\.instances), ExternalIDs.alias(hostname: id))
+            let aliased = all.filter { $0.content.value(for: ExternalIDs.aliasKey) == alias[...] }
+            guard let instance = all.first(where: { $0.id == id[...] }) ?? aliased.first,
                 // fargo registers only if its ID is unknown. Its crash, or its mirrored copy,
                 // would last until a heartbeat.
                 !((instance.hasCrashed || instance.key.isOfCopy) && instance.runs(at: caller))

@@ -6,6 +6,9 @@ internal import DiscoveryWire
 /// The body of a registration, in JSON or XML.
 struct EurekaRegistration {
     let id: [UInt8]
+    /// What Netflix's server calls an instance that has its ID only in the metadata. `id` is then
+    /// what Spring Cloud's server calls it.
+    let alias: [UInt8]?
     let status: EurekaStatus
     /// Counts only for an instance that has none yet.
     let override: EurekaStatus?
@@ -16,6 +19,7 @@ struct EurekaRegistration {
     private let metadata: [String: String]
 
     static let valuesMax = 2_000
+    static let idKey = "instanceId"
 
     private static let hostForm = "a host name or an IP address"
 
@@ -45,9 +49,12 @@ struct EurekaRegistration {
         record.dataCenter = ["Amazon", "Netflix"].contains(centerName) ? centerName : "MyOwn"
         let centerMetadata = center["metadata"].map()
         record.dataCenterMetadata = centerMetadata.isEmpty ? nil : centerMetadata
-        let name =
-            instance["instanceId"].text()
-            ?? (centerName == "Amazon" ? centerMetadata["instance-id"] : nil) ?? record.hostName
+        metadata = instance["metadata"].map()
+        let (host, stated) = (record.hostName, instance[Self.idKey].text())
+        let usual = (centerName == "Amazon" ? centerMetadata["instance-id"] : nil) ?? host
+        let inMetadata = metadata[Self.idKey].flatMap { $0.isEmpty ? nil : $0 }
+        let name = stated ?? inMetadata.map { $0.hasPrefix(host) ? $0 : "\(host):\($0)" } ?? usual
+        alias = stated == nil && name != usual ? Array(usual.utf8) : nil
         id = try Parameters([("instance.instanceId", name)]).name("instance.instanceId")
         if id.isEmpty { throw instance["instanceId"].wrong(mustBe: "a text") }
         let sent = EurekaStatus(rawValue: instance["status"].text()?.uppercased() ?? "UP")
@@ -59,7 +66,6 @@ struct EurekaRegistration {
         let given = spellings[0] ?? spellings[1]
         override = given.flatMap(EurekaStatus.init).flatMap { $0 == .unknown ? nil : $0 }
         dirtyTime = try instance["lastDirtyTimestamp"].number()
-        metadata = instance["metadata"].map()
         try Self.refuseReserved(metadata.keys.filter { $0 != ShapedWeight.markKey })
         for key in EurekaRecord.textKeys { record.texts[key] = instance[key].text() }
         if sent == nil { instance["status"].note(mustBe: EurekaStatus.choice) }
@@ -116,6 +122,7 @@ struct EurekaRegistration {
         let own: [InstanceContent.Entry] = [
             .init(Declarations.leaseKey, "\(leaseSeconds)s"),
             OperatorActions.Kind.override.entry(override.map { Array($0.rawValue.utf8) }),
+            .init(key: Array(ExternalIDs.aliasKey.utf8), value: alias.map(ExternalIDs.alias) ?? []),
         ]
         return try context.content(
             region: Array(context.node.region.utf8), version: parts.version, addrs: parts.addrs,

@@ -22,20 +22,14 @@ struct EurekaWrites {
         let app = try app(path)
         let sent = try EurekaRegistration(
             body: body, app: path.text("app")?.lowercased() ?? "")
-        let decoded = Decoded.lookup(.host(app, hostname: sent.id, zone: sent.zone ?? zone)) {
-            found, batch throws(Rejection) in
-            let old = found.instance
-            // A registration that was overtaken by a later one.
-            if let old, let held = EurekaRecord.dirtyTime(of: old), sent.dirtyTime ?? .max < held {
-                return .renew(old, in: &batch)
+        var decoded = register(sent, in: app, caller: caller, zone: zone)
+        if let alias = sent.alias {
+            // A node of 1.6 keeps such an instance under its alias.
+            decoded = .lookup(.host(app, hostname: alias, isExact: true)) { found, _ in
+                let hasID = found.instance?.content.value(for: EurekaRegistration.idKey) != nil
+                let former = hasID ? found.instance?.key : nil
+                return register(sent, in: app, caller: caller, zone: zone, replacing: former)
             }
-            let isForcedUp = (old.map(EurekaStatus.override) ?? sent.override) == .up
-            let registration = Registration(
-                key: try Self.key(of: found),
-                content: try sent.content(
-                    override: old == nil ? sent.override : nil, caller: caller, context),
-                status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
-            return .operation(.register(registration))
         }
         if sent.warnings.isEmpty { return decoded }
         let name = Message.quote(path.text("app") ?? "")
@@ -43,7 +37,30 @@ struct EurekaWrites {
         return .logging("a likely mistake in a registration of \(name): \(mistakes)", decoded)
     }
 
-    /// A client whose data is newer is told 404, on which it registers.
+    private func register(
+        _ sent: EurekaRegistration, in app: AppKey, caller: IPAddress?, zone: String?,
+        replacing former: InstanceKey? = nil
+    ) -> Decoded {
+        .lookup(.host(app, hostname: sent.id, zone: sent.zone ?? zone, isExact: true)) {
+            found, batch throws(Rejection) in
+            let old = found.instance
+            // A registration that was overtaken by a later one.
+            if let old, let held = EurekaRecord.dirtyTime(of: old), sent.dirtyTime ?? .max < held {
+                return .renew(old, in: &batch)
+            }
+            let isForcedUp = (old.map(EurekaStatus.override) ?? sent.override) == .up
+            var registration = Registration(
+                key: try Self.key(of: found),
+                content: try sent.content(
+                    override: old == nil ? sent.override : nil, caller: caller, context),
+                status: sent.status.overridden(by: isForcedUp ? .up : nil).native)
+            if let former { registration.replaces = [former] }
+            return .operation(.register(registration))
+        }
+    }
+
+    /// A client whose data is newer is told 404, on which it registers. So is a client whose alias
+    /// several instances have, because only its registration tells which is alive.
     func renew(_ path: Parameters, _ query: Parameters) throws(Rejection) -> Decoded {
         let dirtyTime = try query.number("lastDirtyTimestamp")
         // A heartbeat does not wait until the node is ready: its 404 is what fills the node.
@@ -61,7 +78,7 @@ struct EurekaWrites {
         let (app, id) = (try app(path), try path.name("id"))
         return .lookup(.host(app, hostname: id)) { found, batch throws(Rejection) in
             try found.checkComplete()
-            if id.isEmpty { return .text(404, "") }
+            if id.isEmpty || found.isAmbiguous { return .text(404, "") }
             var cancellation = Cancellation(key: batch.store(try Self.key(of: found).packed))
             if found.hasUnreachablePeer {
                 cancellation.tombstones = Array(found.absentKeys.dropFirst())

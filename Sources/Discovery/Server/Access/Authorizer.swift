@@ -113,7 +113,7 @@ struct Authorizer {
         guard let caller, let principal = caller.restricted, rights.isEnforced else {
             return queue.look { $0.lookUp(lookup, isForRenewal: isRenewal) { _ in true } }
         }
-        if case .host(let app, _, _) = lookup, !isRead, !isFree {
+        if case .host(let app, _, _, _) = lookup, !isRead, !isFree {
             try authorizeWrite(to: app, caller)
         }
         var own = queue.look {
