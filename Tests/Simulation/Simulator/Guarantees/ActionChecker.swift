@@ -37,8 +37,8 @@ final class ActionChecker: Checker {
     }
 
     private var tenants = Array(repeating: Expectation(), count: Tenant.count)
-    /// The hosts that have shown the operator's override of `Successor.overridden`.
-    private var overriding: Set<Int> = []
+    /// By host, the instances of `Successor` for which it has shown the operator's override.
+    private var overriding: [Int: Set<InstanceKey>] = [:]
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
@@ -48,7 +48,7 @@ final class ActionChecker: Checker {
             }
             note(action, held: held, at: host, &tenants[tenant.index], world)
         case .stopped(let host):
-            overriding.remove(host.index)
+            overriding[host.index] = nil
             for index in tenants.indices {
                 let last = tenants[index].writes[host.index] ?? .min / 2
                 if world.now - max(last, host.resumed) < Self.syncTime || host.isPaused {
@@ -109,12 +109,15 @@ final class ActionChecker: Checker {
     }
 
     private func replacedOverride(at host: Host, _ world: World) -> String? {
-        guard let held = world.instance(Successor.overridden, on: host) else { return nil }
-        if held.actions.override == Successor.outOfService { overriding.insert(host.index) }
-        if held.actions.override == Successor.outOfService || !overriding.contains(host.index) {
-            return nil
+        for key in [Successor.overridden, Successor.contested] {
+            guard let held = world.instance(key, on: host) else { continue }
+            if held.actions.override == Successor.outOfService, !held.content.hasOwnOverride {
+                overriding[host.index, default: []].insert(key)
+            } else if overriding[host.index]?.contains(key) == true {
+                return "\(host.name) lets an instance's own report replace an operator's override"
+            }
         }
-        return "\(host.name) lets an instance's own report replace an operator's override"
+        return nil
     }
 
     private func overriddenSuccessor(_ world: World) -> String? {

@@ -89,6 +89,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case closedFirewall = "closed-firewall"
     /// The whole cluster returns from the disks of its `Backstory`, in a partition.
     case longOutage = "long-outage"
+    /// A service moves away, and strangers deregister the ID of another; see `Mover`.
+    case movers
     /// A load test abandons its instances in another env; see `Neighbour`.
     case loadTests = "load-tests"
     /// A machine crashes while its clone sends heartbeats under the same name.
@@ -105,7 +107,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// The kinds whose plan is drawn once, and that come with another kind or with a past.
     static let once: Set<FaultKind> = [
         .outages, .brokenNode, .correctedClock, .thinLinks, .successors, .farClients,
-        .closedFirewall, .longOutage, .loadTests, .twins,
+        .closedFirewall, .longOutage, .movers, .loadTests, .twins,
     ]
 
     /// Kinds that are drawn together, each with the same chance. The others have a stream of their
@@ -164,6 +166,7 @@ enum Fault {
     case tenant(Int, Tenant.Action, host: Int)
     case successor(Successor.Action, host: Int)
     case migrant(Migrant.Action, host: Int)
+    case mover(Mover.Action, host: Int)
     case neighbour(Neighbour.Action, host: Int)
     /// All providers lose their connections.
     case restartProxy

@@ -119,6 +119,7 @@ struct FaultPlan {
                 let host = Int(random.next() % UInt64(hosts.count))
                 add(random.time(from...until), .migrant(action, host: host))
             }
+        case .movers: faults += Mover.draw(hosts: hosts.count, until: end, &random)
         case .successors:
             add(from, .successor(.overrideAndDie, host: host))
             add(from, .successor(.takeOut, host: host))
@@ -126,6 +127,9 @@ struct FaultPlan {
                 add(random.time(from...until), .successor(.register, host: host))
                 add(random.time(from...until), .successor(.reportDown, host: host))
             }
+            add(from / 2, .successor(.registerContested, host: host))
+            add(from, .successor(.takeContestedOut, host: host))
+            add(from + .nanosecond, .successor(.reportTheSame, host: other))
         case .traffic:
             for (time, fault) in drawTrafficRules(options, &random) { add(time, fault) }
         case .outages: for (time, fault) in drawOutage(options, hosts, &random) { add(time, fault) }

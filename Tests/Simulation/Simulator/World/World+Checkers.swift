@@ -5,6 +5,7 @@ extension World {
         all += mechanisms(options.faults) + guarantees(options)
         let faults = options.faults
         if faults.contains(.thinLinks) { all += [BatchChecker(), PacingChecker()] }
+        if faults.contains(.movers) { all.append(MoverChecker()) }
         if faults.contains(.twins) { all.append(TwinChecker()) }
         if faults.contains(.mirrors) { all.append(CopyChecker()) }
         if faults.contains(.stores) {
