@@ -24,6 +24,7 @@ from problems import Problems
 from processes import Launcher, Node
 from providers import Clients, Provider
 from readers import PROTOCOLS, Reader
+from rivals import Rivals
 from steering import Steering
 from stores import Stores
 from web import Connection, Refused
@@ -52,6 +53,7 @@ class Stage:
         self.steering = Steering(self.operators, plan.turns)
         self.callers = Callers(self.operators)
         self.problems = Problems(self.clock)
+        self.rivals = Rivals(plan, self.network, self.clock)
         self.nodes: dict[str, Node] = {}
         self.providers: dict[str, Provider] = {}
         self.agent: Agent | None = None
@@ -88,6 +90,7 @@ class Stage:
             self.agent = Agent(self.launcher, self.clock, *found)
             self.wait_for(self.agent.set_up)
         self.wait_for(successor.set_up)
+        self.wait_for(self.rivals.set_up)
         self.wait_for(partial(mirror.register_beside, self.operators))
         self.mirror = mirror.Mirror(self.launcher, self.clock)
         self.wait_for(self.mirror.unsettled)
@@ -154,6 +157,7 @@ class Stage:
         if self.agent:
             clock.spawn(self.agent.play)
         clock.spawn(partial(successor.play, clock))
+        self.rivals.play()
         if self.mirror:
             self.mirror.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
@@ -175,6 +179,7 @@ class Stage:
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.pods.unfilled)
         self.wait_for(successor.misjudged)
+        self.wait_for(self.rivals.unsettled)
         if self.mirror:
             self.wait_for(self.mirror.unsettled)
             self.wait_for(self.mirror.deregister_beside)

@@ -1,0 +1,115 @@
+"""Clients whose writes concern the instance of another: by its ID, its port or its override.
+
+No check of theirs fails and no lease ends, so only those writes can change the instances.
+"""
+import contextlib
+import itertools
+
+from agent import AILMENTS
+from cast import NODES, within
+from clock import Clock
+from network import Network
+from plan import Plan
+from web import Connection, Refused
+
+NAMED, MOVER, TAKER, CONTESTED = "named", "mover", "taker", "contested"
+OLD_HOST, NEW_HOST = "old.invalid", "new.invalid"
+# The minute after which another app counts as having taken a port, and a margin.
+MOVE_DELAY = 62
+# Seconds between two overrides. Each has an instance of its own.
+OVERRIDE_PERIOD = 5
+HOME = within("a", NODES)
+
+
+def register(connection: Connection, app: str, host: str) -> None:
+    connection.json("PUT", "/v1/agent/service/register", {
+        "Name": app, "Address": host, "Port": 80, "Check": {"TTL": "1h", "Status": "passing"}})
+
+
+def hosts(node: str, app: str) -> list[str]:
+    services = Connection(node, 1).json("GET", f"/v1/health/service/{app}?dc=a")
+    return [each["Service"]["Address"] for each in services]
+
+
+def contested(node: str) -> dict[str, dict[str, str]]:
+    """The metadata by hostname."""
+    app = Connection(node, 1).native("GET", "fetch", appid=CONTESTED, status=3)
+    return {each["hostname"]: each["metadata"]
+            for each in itertools.chain(*app["instances"].values())}
+
+
+class Rivals:
+    def __init__(self, plan: Plan, network: Network, clock: Clock) -> None:
+        self.network, self.clock = network, clock
+        # The previous release lets a stranger deregister a service.
+        self.current = [node for node in NODES if node not in plan.released]
+        ailing = {fault.subject for fault in plan.faults if fault.effect in AILMENTS}
+        self.sound = [node for node in NODES if node not in ailing]
+        self.signs = [(MOVER, NEW_HOST), (TAKER, OLD_HOST)]
+        if plan.registers_last:
+            self.signs.reverse()
+        self.has_moved = False
+        self.instances = [f"i{each}" for each in range(int(plan.seconds) // OVERRIDE_PERIOD)]
+        self.overridden: list[str] = []
+
+    def set_up(self) -> list[str]:
+        register(Connection(HOME[0], 5), NAMED, "named.invalid")
+        with self.network.on(HOME[0]):
+            register(Connection(HOME[0], 5, over_loopback=True), MOVER, OLD_HOST)
+        for name in self.instances:
+            Connection(HOME[0], 5).json("POST", f"/eureka/apps/{CONTESTED}", {"instance": {
+                "instanceId": name, "app": CONTESTED, "hostName": f"{name}.invalid",
+                "ipAddr": f"{name}.invalid", "port": 80, "dataCenterInfo": {"name": "MyOwn"},
+                "leaseInfo": {"durationInSecs": 3600}}})
+        return self.unsettled() + [f"{node} lacks contested instances" for node in NODES
+                                   if len(contested(node)) < len(self.instances)]
+
+    def play(self) -> None:
+        for part in (self.deregister, self.move, self.override):
+            self.clock.spawn(part)
+
+    def deregister(self) -> None:
+        """In zone a from another machine, and in zone b from the address of the service's own."""
+        for node in itertools.cycle(self.current):
+            if not self.clock.sleep(1):
+                return
+            is_home = node in HOME
+            with contextlib.suppress(OSError, Refused), (
+                    self.network.on(node) if is_home else contextlib.nullcontext()):
+                Connection(node, 1, over_loopback=is_home).json(
+                    "PUT", f"/v1/agent/service/deregister/{NAMED}")
+
+    def move(self) -> None:
+        if self.clock.sleep(MOVE_DELAY):
+            self.has_moved = True
+            for node, (app, host) in zip(reversed(HOME), self.signs):
+                with contextlib.suppress(OSError, Refused):
+                    register(Connection(node, 1), app, host)
+
+    def override(self) -> None:
+        """The instance reports the operator's status itself, at another node."""
+        for name, first, second in zip(
+                self.instances, itertools.cycle(self.sound), itertools.cycle(reversed(NODES))):
+            path = f"/eureka/apps/{CONTESTED}/{name}/status?value=OUT_OF_SERVICE"
+            with contextlib.suppress(OSError, Refused):
+                Connection(first, 1).json("PUT", path)
+                self.overridden.append(name)
+                Connection(second, 1).json("PUT", f"{path}&lastDirtyTimestamp=1")
+            if not self.clock.sleep(OVERRIDE_PERIOD):
+                return
+
+    def unsettled(self) -> list[str]:
+        wanted = {NAMED: ["named.invalid"], MOVER: [OLD_HOST]}
+        for app, host in self.signs if self.has_moved else []:
+            wanted[app] = [host]
+            # A fault may have refused or lost the registration.
+            if all(host not in hosts(node, app) for node in NODES):
+                register(Connection(HOME[0], 5), app, host)
+        left = [f"{node} has {held} for {app}, and not {wanted[app]}"
+                for node in NODES for app in wanted if (held := hosts(node, app)) != wanted[app]]
+        for node in NODES:
+            held = contested(node)
+            left += [f"{node} lacks the operator's override of {name}" for name in self.overridden
+                     if name not in held or not held[name].get("discovery.eureka.override")
+                     or held[name].get("discovery.eureka.own_override")]
+        return left
