@@ -3,6 +3,7 @@ import http.client
 import json
 import re
 import subprocess
+import time
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,7 +15,7 @@ pytestmark = needs("nginx")
 
 PAGE = (ROOT / "docs/guides/proxy.md").read_text().replace("10.1.", "127.1.")
 NGINX, SETTINGS = (re.search(f"```{kind}\n(.*?)```", PAGE, re.S)[1] for kind in ["nginx", "toml"])
-NODES = re.findall(r"server ([\d.]+):7171;", NGINX)
+NODES = re.findall(r"server ([\d.]+):7171\b", NGINX)
 PROXY = re.search(r"listen (\S+);", NGINX)[1]
 # A forwarded loopback address would stand for the machine of the proxy.
 CLIENT = GATEWAY
@@ -31,16 +32,18 @@ def start_nginx(programs, folder):
     eventually(lambda: get(f"http://{PROXY}/discovery/nodes"))
 
 
+def start_node(programs, folder, host):
+    return programs.start(
+        DISCOVERY, "serve", "--config", folder / "node.toml", "--listen", f"{host}:7171", "--admin",
+        f"{host}:7172", "--host", host, "--zone", "sh001", "--env", "dev", "--store", folder / host)
+
+
 @pytest.fixture
 def nodes(programs, tmp_path):
     """The processes by their hosts."""
     file = tmp_path / "node.toml"
     file.write_text(f"nodes = {[f'{host}:7171' for host in NODES]}\n{SETTINGS}")
-    processes = {
-        host: programs.start(
-            DISCOVERY, "serve", "--config", file, "--listen", f"{host}:7171", "--admin",
-            f"{host}:7172", "--host", host, "--zone", "sh001", "--env", "dev")
-        for host in NODES}
+    processes = {host: start_node(programs, tmp_path, host) for host in NODES}
     status = [DISCOVERY, "status", "--count", "3", "--server", f"{NODES[0]}:7171"]
     eventually(lambda: subprocess.run(status).returncode == 0, 60)
     start_nginx(programs, tmp_path)
@@ -112,6 +115,27 @@ def test_clients_go_on_when_a_node_stops(nodes):
         for number in range(len(NODES)):
             register(f"later-{number}")
         assert '"later-0"' in json.dumps(held.result(10)["data"])
+
+
+def test_no_request_fails_while_all_nodes_restart_in_quick_turns(programs, tmp_path, nodes):
+    first_list()
+    check = [DISCOVERY, "upgrade-check", "--count", "3", "--server", f"{NODES[0]}:7171"]
+
+    def use_every_node():
+        for _ in NODES:
+            register("first")
+            assert '"first"' in json.dumps(call("GET", "fetch", status=1))
+
+    for host in NODES:
+        nodes[host].terminate()
+        while nodes[host].poll() is None:
+            use_every_node()
+        use_every_node()
+        start_node(programs, tmp_path, host)
+        deadline = time.monotonic() + 60
+        while subprocess.run(check).returncode != 0:
+            assert time.monotonic() < deadline
+            use_every_node()
 
 
 def test_the_route_nodes_names_the_nodes_and_readyz_is_on_the_admin_port(nodes):
