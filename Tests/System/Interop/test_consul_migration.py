@@ -48,8 +48,13 @@ class Agent:
             self.serf, "-log-level", "err", "-hcl", CONSUL_SETTINGS, *self.words)
 
     def stop(self):
+        """An agent leaves its cluster at SIGTERM, and Consul 1.7.3 can hang while it does."""
         self.process.terminate()
-        self.process.wait(30)
+        try:
+            self.process.wait(10)
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+            self.process.wait()
 
 
 def services(port, *words):
