@@ -10,12 +10,12 @@ extension SideBySideTests {
         /// The usual program is `forward`, because it listens.
         private func run(
             on port: ReservedPort, _ node: NodeProcess, program: [String]? = nil,
-            grace: String = "0ms"
+            grace: String = "0ms", name: [String] = ["me"]
         )
             throws -> ChildProcess
         {
             try Command.start(
-                ["run", "demo.app", "me", "--addr", "http://\(port.address)", "--grace", grace]
+                ["run", "demo.app"] + name + ["--addr", "http://\(port.address)", "--grace", grace]
                     + ["--lease", "6s"] + Command.place + ["--"]
                     + (program ?? [ChildProcess.discovery(), "forward", "--listen", port.address]),
                 node)
@@ -56,6 +56,37 @@ extension SideBySideTests {
             #expect(try lists(ports[1], node))
             end(new)
             #expect(try eventually { try lists(ports[0], node) })
+        }
+
+        @Test(arguments: [false, true])
+        func `two programs without names are both listed`(startTogether: Bool) throws {
+            let (node, ports) = (try NodeProcess(), [try ReservedPort(), try ReservedPort()])
+            let runs = try ports.map { port in
+                let run = try run(on: port, node, name: [])
+                if !startTogether { #expect(try eventually { try lists(port, node) }) }
+                return run
+            }
+            defer { for run in runs { end(run) } }
+            #expect(try eventually { try lists(ports[0], node) && lists(ports[1], node) })
+            let names = try node.hostnames().sorted()
+            let seconds = startTogether ? ports : [ports[1]]
+            #expect(seconds.contains { names.last == "\(names[0]):\($0.number)" })
+        }
+
+        @Test(arguments: [false, true])
+        func `a program without a name takes the name of its crashed predecessor`(isSamePort: Bool)
+            throws
+        {
+            let (node, ports) = (try NodeProcess(), [try ReservedPort(), try ReservedPort()])
+            let first = try run(on: ports[0], node, name: [])
+            #expect(try eventually { try lists(ports[0], node) })
+            let machine = try #require(try node.hostnames().first)
+            end(first)
+            #expect(try node.register(machine, [("addrs", "http://\(ports[0].address)")]).code == 0)
+            let second = try run(on: ports[isSamePort ? 0 : 1], node, name: [])
+            defer { end(second) }
+            #expect(eventually { second.errors.text.contains("demo.app as \(machine)\n") })
+            #expect(try node.hostnames() == [machine])
         }
 
         @Test func `a port that another program opens later registers nothing`() throws {

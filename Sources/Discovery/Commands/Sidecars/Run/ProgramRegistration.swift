@@ -26,6 +26,7 @@ struct ProgramRegistration {
     var isRegistered = false
     /// Whether another program has registered under this name since.
     private(set) var isDisplaced = false
+    private(set) var hasPortInName = false
     var port = PortWatch()
     var listeners = Listeners()
     var status: String { port.isClosed ? "2" : "1" }
@@ -53,6 +54,12 @@ struct ProgramRegistration {
             note("\(error)", of: .register)
             return false
         }
+    }
+
+    /// Leaves the name to another program, and begins anew as `NAME:PORT`.
+    mutating func addToName(port: UInt16) {
+        key = key.map { $0 == "hostname" ? ($0, "\($1):\(port)") : ($0, $1) }
+        (hasPortInName, mayBeRegistered, isDisplaced) = (true, false, false)
     }
 
     /// The instances that have this name now; nil if no node says.

@@ -180,10 +180,6 @@ final class Registrar: Sendable {
             return code == nil || registration.isDisplaced
                 ? Registrar.retryMilliseconds : renewMilliseconds
         }
-        // A renewal would keep the other program's instance alive.
-        if registration.isDisplaced, registration.holders()?.allSatisfy(owner.owns) != true {
-            return min(renewMilliseconds, Registrar.displacedMilliseconds)
-        }
         let state = state(of: place, &registration)
         guard case .open(let address) = state else {
             if let cause = registration.port.causeOfDelay(state) {
@@ -199,6 +195,13 @@ final class Registrar: Sendable {
 
     private func register(_ registration: inout ProgramRegistration) -> Int {
         guard registration.complete(instance) else { return Registrar.retryMilliseconds }
+        if !registration.mayBeRegistered || registration.isDisplaced, isNameInUse(&registration) {
+            registration.addToName(port: place.port)
+        }
+        // A renewal would keep the other program's instance alive.
+        if registration.isDisplaced, registration.holders()?.allSatisfy(owner.owns) != true {
+            return min(renewMilliseconds, Registrar.displacedMilliseconds)
+        }
         let isNew = !registration.mayBeRegistered
         if isNew { warnOfOther(registration) }
         registration.isRegistered =
@@ -210,7 +213,24 @@ final class Registrar: Sendable {
                 line: "discovery run: registered \(name["appid"] ?? "") as "
                     + "\(name["hostname"] ?? "")")
         }
-        return registration.isRegistered ? renewMilliseconds : Registrar.retryMilliseconds
+        // Programs that start together take one name, and only a renewal shows which has lost it.
+        let isSettled = registration.isRegistered && instance.host.hostname != nil
+        return isSettled ? renewMilliseconds : Registrar.retryMilliseconds
+    }
+
+    /// Whether the program has the machine's name by default, and the holder of that name is
+    /// another program that still listens. A dead holder passes on its name, and so its drain.
+    private func isNameInUse(_ registration: inout ProgramRegistration) -> Bool {
+        guard instance.host.hostname == nil, !registration.hasPortInName else { return false }
+        let ownPorts = owner.addresses.compactMap { ServerAddress(address: $0)?.port }
+        let others = registration.holders()?.compactMap(\.addrs.first) ?? []
+        return others.compactMap(ServerAddress.init(address:)).contains { other in
+            switch state(of: other, &registration) {
+            case .foreign: true
+            case .open: !ownPorts.contains(other.port)
+            case .refused, .unknown: false
+            }
+        }
     }
 
     /// Says whom the program is about to replace: an instance of the same name at another address.

@@ -14,6 +14,9 @@ struct RunCommand: ClientCommand {
             waiting. When the program ends, the instance is deregistered at once, unless another \
             program has registered under the same name in the meantime.
 
+            Without a hostname, the instance takes the machine's name. If a running program of the \
+            same app has that name, the instance is named MACHINE:PORT.
+
             To stop the program, send SIGTERM, SIGINT or SIGQUIT to discovery run. First the \
             status of the instance is set to waiting, so that consumers stop calling it. After \
             --grace, or at a second signal, the instance is deregistered and the program gets the \
