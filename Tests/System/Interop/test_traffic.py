@@ -73,7 +73,7 @@ def haproxy_by_watch(programs, folder, node, dns):
     backends = folder / "demo.cfg"
     programs.start(
         DISCOVERY, "watch", "demo.hello", "--server", node, "--env", "dev", "--zone", "sh001",
-        "--template", folder / "in", "--output", backends, "--weight-max", 256)
+        "--template", folder / "in", "--output", backends)
     running = []
 
     def requests(count):

@@ -10,8 +10,7 @@ from support import (
 
 def test_haproxy_follows_a_schedule_of_99_to_1(programs, tmp_path):
     manual = (ROOT / "docs/guides/without-sdk.md").read_text()
-    example = re.search(r"```\n(backend .*?)```.*?--weight-max (\d+)", manual, re.S)
-    template, limit = example.groups()
+    template = re.search(r"```\n(backend .*?)```", manual, re.S)[1]
     (tmp_path / "in").write_text(template)
     (tmp_path / "schedules").mkdir()
     (tmp_path / "schedules/demo.json").write_text(json.dumps({
@@ -33,7 +32,7 @@ def test_haproxy_follows_a_schedule_of_99_to_1(programs, tmp_path):
     haproxy = ["haproxy", "-f", str(tmp_path / "main.cfg"), "-f", str(backends)]
     programs.start(
         DISCOVERY, "watch", "demo.hello", "--server", node, "--env", "dev", "--zone", "sh001",
-        "--template", tmp_path / "in", "--output", backends, "--weight-max", limit)
+        "--template", tmp_path / "in", "--output", backends)
     eventually(backends.exists)
     subprocess.run(haproxy + ["-c"], check=True)
     programs.start(*haproxy)

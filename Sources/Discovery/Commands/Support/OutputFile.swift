@@ -31,12 +31,12 @@ struct OutputFile {
             && (one.st_dev, one.st_ino) == (two.st_dev, two.st_ino)
     }
 
-    func holds(_ text: String) -> Bool {
+    var text: String? {
         do throws(TextFileError) {
-            return try TextFile.read(path, bytesMax: .max) == text
+            return try TextFile.read(path, bytesMax: .max)
         } catch {
             // The file does not exist yet, or the problem is reported when it is written.
-            return false
+            return nil
         }
     }
 

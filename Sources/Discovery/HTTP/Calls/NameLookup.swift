@@ -18,14 +18,22 @@ package enum NameLookup {
     package static func addresses(
         of host: String, completion: @escaping @Sendable (Result<[String], CallFailure>) -> Void
     ) -> Bool {
+        start(host, port: 0) { completion(addresses(of: host, in: $0)) }
+    }
+
+    /// Blocks, and returns what `addresses(of:completion:)` passes on.
+    package static func addresses(of host: String) -> Result<[String], CallFailure> {
+        addresses(of: host, in: SocketAddress.lookUp(host, port: 0))
+    }
+
+    private static func addresses(
+        of host: String, in outcome: Result<[SocketAddress], CallFailure>
+    ) -> Result<[String], CallFailure> {
         let empty = [EAI_NONAME, noData].map {
             CallFailure.cannotResolve(reason: unsafe String(cString: gai_strerror($0)))
         }
-        return start(host, port: 0) { outcome in
-            completion(
-                outcome.map { $0.map(\.host) }.flatMapError {
-                    empty.contains($0) ? confirmAbsence(of: host) : .failure($0)
-                })
+        return outcome.map { $0.map(\.host) }.flatMapError {
+            empty.contains($0) ? confirmAbsence(of: host) : .failure($0)
         }
     }
 

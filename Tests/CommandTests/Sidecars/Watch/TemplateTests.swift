@@ -71,8 +71,17 @@ import Testing
         #expect(filled(text, rows, isRaw: true).text == "1 weight=;\n2 weight=3;")
     }
 
-    @Test func `a part that would be empty is said`() {
-        #expect(filled("{{each a}}\n{{port}}\n{{end}}", []).emptyApps == ["a"])
+    @Test func `a part that would be empty gets one row whose address refuses`() {
+        let found = filled("{{each a}}\n{{scheme}}://{{host}}:{{port}} {{meta w}}\n{{end}}", [])
+        #expect(found.text == "http://127.0.0.1:1 1" && found.emptyApps == ["a"])
+    }
+
+    @Test func `only a host name that the template writes needs a look-up`() throws {
+        #expect(try row("http://db:80")?.hostName == "db")
+        #expect(try row("http://[::1]:80")?.hostName == nil)
+        let text = "{{each a}}\n{{host}}\n{{end}}\n{{each b}}\n{{hostname}}\n{{end}}"
+        let template = Template(text, apps: ["a", "b"])
+        #expect(template.writesHosts(of: "a") && !template.writesHosts(of: "b"))
     }
 
     @Test(arguments: [

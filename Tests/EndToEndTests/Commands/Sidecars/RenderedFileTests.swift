@@ -51,6 +51,8 @@ extension SideBySideTests {
             throws
         {
             let node = try NodeProcess()
+            let note = [("metadata", #"{"weight":"3"}"#)]
+            #expect(try node.register("a", note + [("addrs", "http://10.0.0.1:80")]).code == 0)
             let folder = try makeFolder()
             let out = folder.path(of: "out")
             let watch = try start(
@@ -59,8 +61,6 @@ extension SideBySideTests {
                     "--pause", "50ms",
                     "--exec", "echo ran >> \(folder.path(of: "log"))",
                 ])
-            let note = [("metadata", #"{"weight":"3"}"#)]
-            #expect(try node.register("a", note + [("addrs", "http://10.0.0.1:80")]).code == 0)
             #expect(
                 eventually {
                     folder.text("out")
@@ -246,11 +246,9 @@ extension SideBySideTests {
                 watch.errors.text.contains(": failed with exit code 1; trying again soon\n"))
         }
 
-        /// What is known of it stays, and does not keep the file from following the others.
-        @Test func `an app that is gone does not freeze the file`() throws {
+        @Test func `an app without instances gets an address that refuses`() throws {
             let node = try NodeProcess()
             let other = [("appid", "other.app"), ("addrs", "http://10.0.0.9:90")]
-            #expect(try node.register("o", other).code == 0)
             #expect(try node.register("a").code == 0)
             let folder = try TemporaryFolder()
             try folder.write(
@@ -258,17 +256,25 @@ extension SideBySideTests {
                 "{{each demo.app}}\n{{hostname}}\n{{end}}\n{{each other.app}}\n{{host}}\n{{end}}\n"
             )
             let watch = try start(folder, node, ["other.app", "--pause", "0"])
+            #expect(eventually { folder.text("out") == "a\n127.0.0.1\n" })
+            #expect(try node.register("o", other).code == 0)
             #expect(eventually { folder.text("out") == "a\n10.0.0.9\n" })
             // An emptied list is told to who waits for it.
             #expect(try node.holds(1))
             #expect(try node.cancel("o", [("appid", "other.app")]).code == 0)
             #expect(try node.register("b").code == 0)
-            #expect(eventually { folder.text("out") == "a\nb\n10.0.0.9\n" })
+            #expect(eventually { folder.text("out") == "a\nb\n127.0.0.1\n" })
             end(watch)
-            #expect(
-                watch.errors.text
-                    == "\(folder.path(of: "out")): other.app has no instances any more; the file "
-                    + "keeps the last ones\n")
+            let note = "other.app has no usable instance, so it gets 127.0.0.1:1\n"
+            #expect(watch.errors.text.hasSuffix(note))
+        }
+
+        @Test func `weights go up to 256 by default`() throws {
+            let (node, folder) = (try makeNode(), try makeFolder())
+            #expect(try node.register("b", [("metadata", #"{"weight":"9999"}"#)]).code == 0)
+            let watch = try start(folder, node)
+            #expect(eventually { folder.text("out").contains("weight=256; # b\n") })
+            end(watch)
         }
 
         private static let nginx = "/usr/sbin/nginx"

@@ -28,7 +28,7 @@ extension SideBySideTests {
         @Test func `an instance that cannot be written is named`() throws {
             let watch = try watch()
             #expect(try node.register("a", [("addrs", "http://10.0.0.2:99999")]).code == 0)
-            #expect(eventually { watch.errors.text.contains("the file keeps the last ones") })
+            #expect(eventually { folder.text("out") == "127.0.0.1:1" })
             #expect(eventually { watch.errors.text.contains("address with host and port: a\n") })
         }
 
@@ -39,11 +39,11 @@ extension SideBySideTests {
                 let fields = [("appid", app), ("version", version), ("addrs", "http://10.0.0.2")]
                 #expect(try node.register("a", fields).code == 0)
             }
-            for app in ["demo.app", "cart"] { try deploy(app, "1") }
+            for app in ["demo.app", "cart"] { try deploy(app, "7") }
             let files = ["--template", folder.path(of: "in"), "--output", folder.path(of: "out")]
             let watch = try Command.start(
                 ["watch", "demo.app", "cart"] + Command.place + files, node)
-            #expect(eventually { folder.text("out") == "1\n1" })
+            #expect(eventually { folder.text("out") == "7\n7" })
             try deploy("cart", "")
             #expect(eventually { watch.errors.text.contains("cart a: {{version}} is empty") })
             try deploy("demo.app", "2")
@@ -62,7 +62,8 @@ extension SideBySideTests {
             #expect(eventually { folder.text("out") == "a\nb" })
         }
 
-        @Test func `an app that a restarted node does not know is named`() throws {
+        @Test func `an app that a restarted node does not know leaves after half a minute`() throws
+        {
             let port = try ReservedPort()
             let (settings, flags) = ("[polls]\nhold_seconds = 1", ["--listen", port.address])
             var other = try NodeProcess(settings, flags: flags)
@@ -70,9 +71,11 @@ extension SideBySideTests {
             let watch = try watch("--server", port.address)
             _ = other.stop()
             other = try NodeProcess(settings, flags: flags)
-            #expect(try other.renew("a").code == -404)
-            #expect(eventually(within: 40) { watch.errors.text.contains("no instances any more") })
-            #expect(folder.text("out") == "10.0.0.2:80")
+            let time = seconds {
+                #expect(eventually(within: 100) { folder.text("out") == "127.0.0.1:1" })
+            }
+            #expect(time > 25, "providers need the time to register again")
+            #expect(watch.errors.text.contains("has no usable instance"))
             withExtendedLifetime(other) {}
         }
 

@@ -6,12 +6,12 @@ import Glibc
 struct AppFollower {
     struct App {
         let name: String
-        /// The last list with instances. Nil: there was none yet.
+        /// The last list that a node has given, even an empty list. Nil before the first.
         var data: API.App?
-        /// Whether a node has said since that the app has no instances left.
-        var isGone = false
-        /// Whether it is gone because the token may not read it.
+        /// Whether the token may not read the app, so that `data` may be old.
         var isDenied = false
+
+        var hasInstances: Bool { data?.instances.isEmpty == false }
     }
 
     let env: String
@@ -25,7 +25,6 @@ struct AppFollower {
 
     /// Longer than a node holds a poll, which is half a minute.
     private static let pollSeconds = 40
-    private static let quickMilliseconds = 2_000
 
     init(env: String, apps: [String]) {
         self.env = env
@@ -33,18 +32,16 @@ struct AppFollower {
     }
 
     /// Polls once. Returns the lists that have changed, also as the node has sent them, or nil.
-    /// Throws only errors that would come again. `isQuick`: the poll is held only for a moment,
-    /// because the caller has something to try again soon.
+    /// Throws only errors that would come again.
     mutating func next(
-        _ registry: RegistryConnection, isQuick: Bool
+        _ registry: RegistryConnection
     ) throws(CommandFailure) -> (lists: JSONMap<API.App>, tree: JSONTree)? {
         let began = Clocks.monotonic
         var news: (lists: JSONMap<API.App>, tree: JSONTree)?
         var outcome = PollPace.Outcome.failure
         do throws(CommandFailure) {
             let response = try registry.ask(
-                .polls, seconds: AppFollower.pollSeconds,
-                hold: isQuick ? AppFollower.quickMilliseconds : nil, fields: { fields(for: $0) })
+                .polls, seconds: AppFollower.pollSeconds, hold: nil, fields: { fields(for: $0) })
             guard response.code == 0 || response.code == -304 else {
                 throw .refused(code: response.code, message: response.message)
             }
@@ -66,21 +63,26 @@ struct AppFollower {
         return news
     }
 
-    /// Polls say nothing of an app that is denied, or that a restarted node has never known. So
-    /// every half minute this asks for each app, with a status that few instances have.
+    /// Polls say nothing of an app that is denied, or that the node has never known. So every half
+    /// minute `confirm` asks for each app, with a status that few instances have.
     mutating func confirm(at registry: RegistryConnection) {
         guard !isLost, Clocks.monotonic >= nextConfirmation else { return }
-        nextConfirmation = Clocks.monotonic + 29_000_000_000
-        for (index, app) in apps.enumerated() where app.data != nil && !app.isGone {
-            let code: Int
+        nextConfirmation = Clocks.monotonic + 30_000_000_000
+        for (index, app) in apps.enumerated() where app.data == nil || app.hasInstances {
+            let response: NodeResponse
             do throws(CommandFailure) {
                 let fields = [("env", env), ("appid", app.name), ("status", "2")]
-                code = try registry.ask(.fetch, fields, seconds: 2).code
+                response = try registry.ask(.fetch, fields, seconds: 2)
             } catch {
                 return
             }
-            guard code == -403 || code == -404 else { continue }
-            (apps[index].isGone, apps[index].isDenied) = (true, code == -403)
+            apps[index].isDenied = response.code == -403
+            // A node that has just restarted empty has not taken the known instances out.
+            let mayLack =
+                cursor.latest(of: app.name, at: "\(response.node)", hasList: true, now: .now) == 0
+            guard response.code == -404, app.data == nil || !mayLack else { continue }
+            apps[index].data = API.App()
+            cursor.forget(app.name)
         }
     }
 
@@ -94,7 +96,7 @@ struct AppFollower {
         var fields = [("env", env), ("hostname", Machine.current().hostName)]
         for app in apps {
             let latest = cursor.latest(
-                of: app.name, at: "\(node)", hasList: app.data != nil && !app.isGone, now: .now)
+                of: app.name, at: "\(node)", hasList: app.hasInstances, now: .now)
             fields += [("appid", app.name), ("latest_timestamp", "\(latest)")]
             if hasRoomForCursors {
                 fields.append(("cursor", cursor.cursor(of: app.name, at: "\(node)")))
@@ -110,9 +112,7 @@ struct AppFollower {
             guard let news = lists[apps[index].name],
                 cursor.heard(news.latest, of: apps[index].name)
             else { continue }
-            (isNews, apps[index].isDenied) = (true, false)
-            apps[index].isGone = news.instances.isEmpty
-            if !apps[index].isGone { apps[index].data = news }
+            (isNews, apps[index].isDenied, apps[index].data) = (true, false, news)
         }
         return isNews
     }

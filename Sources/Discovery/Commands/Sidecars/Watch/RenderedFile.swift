@@ -16,8 +16,10 @@ struct RenderedFile {
     private let scheme: String
     private let isRaw: Bool
     private let pauseMilliseconds: UInt32
-    /// What the file was last written with, by app.
-    private var rows: [String: [Template.Row]] = [:]
+    private let hostNames: HostNames
+    private var apps: [AppFollower.App] = []
+    /// Whether a step has failed, or a look-up may change the file, without news from the registry.
+    private var isRetryDue = false
     /// Whether the command has to run. True at the start, because an earlier `watch` may have been
     /// stopped between replacing the file and running the command.
     private var isCommandDue: Bool
@@ -29,6 +31,8 @@ struct RenderedFile {
     private var telling: Set<String> = []
 
     private static let usualPause = 500
+    /// The largest weight that HAProxy accepts.
+    private static let usualWeightMax: Int32 = 256
 
     /// Nil if `watch` prints the changes instead.
     init?(_ watch: WatchCommand, _ zone: String?) throws(CommandFailure) {
@@ -37,7 +41,8 @@ struct RenderedFile {
         template = try Self.template(at: source, apps: appIDs)
         self.output = try OutputFile(output)
         if self.output.isSame(as: source) { throw .broken("\(output): is the template itself") }
-        weightMax = Int64(watch.weightMax ?? .max)
+        weightMax = Int64(watch.weightMax ?? RenderedFile.usualWeightMax)
+        hostNames = HostNames(written: self.output.text ?? "")
         command = watch.exec
         self.zone = zone
         scheme = watch.scheme ?? "http"
@@ -65,15 +70,17 @@ struct RenderedFile {
             message = "\(error); the template stays as it was"
         }
         CommandOutput.note(message)
+        advance(apps)
     }
 
-    /// Brings the file up to date, also if another program has changed it. Returns whether a step
-    /// is still due, and may work soon.
-    mutating func advance(_ apps: [AppFollower.App]) -> Bool {
-        hasReplaced = false
-        telling = []
-        let isDue = !render(apps)
-        let mayRun = !isDue && isCommandDue && (hasReplaced || output.exists)
+    mutating func retry() {
+        if isRetryDue { advance(apps) }
+    }
+
+    /// Brings the file up to date, also if another program has changed it.
+    mutating func advance(_ apps: [AppFollower.App]) {
+        (self.apps, hasReplaced, isRetryDue, telling) = (apps, false, false, [])
+        let mayRun = render() && isCommandDue
         if mayRun, let command {
             let status = ChildProgram.shell(command) { [path] seconds in
                 let line =
@@ -82,61 +89,65 @@ struct RenderedFile {
             }
             isCommandDue = status != 0
             if isCommandDue {
+                isRetryDue = true
                 tell("\(command): failed with exit code \(status); trying again soon")
             }
         }
         if hasReplaced { usleep(pauseMilliseconds * 1000) }
         told = telling
-        return isDue || (mayRun && isCommandDue)
     }
 
-    /// Renders the file. Returns false if that has to be tried again.
-    private mutating func render(_ apps: [AppFollower.App]) -> Bool {
-        let unknown = apps.filter { $0.data == nil }.map(\.name)
-        if !unknown.isEmpty {
-            let names = unknown.joined(separator: ", ")
-            tell("\(path): not written yet; waiting for instances of \(names)")
-            return false
-        }
+    /// Returns whether the file has the lists of all apps.
+    private mutating func render() -> Bool {
         for app in apps where app.isDenied {
-            tell("\(path): \(app.name) may not be read any more; the file keeps the last instances")
+            let effect = app.data == nil ? "is not written" : "keeps the last instances"
+            tell("\(path): \(app.name) may not be read; the file \(effect)")
         }
-        for app in apps where app.isGone && !app.isDenied {
-            tell("\(path): \(app.name) has no instances any more; the file keeps the last ones")
+        if apps.isEmpty || apps.contains(where: { $0.data == nil }) { return false }
+        let missing = missingHosts()
+        var rows: [String: [Template.Row]] = [:]
+        for app in apps { rows[app.name] = usableRows(of: app, without: missing) }
+        let filled = template.filled(rows, scheme: scheme, isRaw: isRaw)
+        if !filled.leftOut.isEmpty {
+            tell("\(path): instances left out: \(filled.leftOut.joined(separator: "; "))")
         }
-        for app in apps {
-            let usable = usableRows(of: app)
-            let alone = template.filled([app.name: usable], isRaw: isRaw)
-            // Without the last ones, one app would keep the file from following the others.
-            guard alone.emptyApps.contains(app.name), rows[app.name]?.isEmpty == false else {
-                rows[app.name] = usable
-                continue
-            }
-            tell("\(path): no instance of \(app.name) is usable; the file keeps the last ones")
-            tell(leftOut: alone)
+        for app in filled.emptyApps {
+            tell("\(path): \(app) has no usable instance, so it gets \(Template.refusingHost):1")
         }
-        let filled = template.filled(rows, isRaw: isRaw)
-        tell(leftOut: filled)
-        if !filled.emptyApps.isEmpty {
-            let apps = filled.emptyApps.joined(separator: ", ")
-            tell("\(path): not changed, because no usable \(scheme) address is known for \(apps)")
-            return true
-        }
-        if output.holds(filled.text) { return true }
+        if output.text == filled.text { return true }
         guard replace(filled.text) else { return false }
         isCommandDue = command != nil
         hasReplaced = true
         return true
     }
 
-    private mutating func usableRows(of app: AppFollower.App) -> [Template.Row] {
+    /// The host names that the file would have, and that are not known to exist.
+    private mutating func missingHosts() -> Set<String> {
+        var names: Set<String> = []
+        for app in apps where !isRaw && template.writesHosts(of: app.name) {
+            for instance in app.data?.instances ?? [] {
+                let row = Template.Row(app: app.name, instance, weight: 1, scheme: scheme)
+                if let name = row?.hostName { names.insert(name) }
+            }
+        }
+        isRetryDue = !names.isEmpty
+        let missing = hostNames.missing(among: names, now: Clocks.monotonic)
+        for name in missing { tell("\(path): \(name) does not resolve, so it is left out") }
+        return missing
+    }
+
+    private mutating func usableRows(of app: AppFollower.App, without missing: Set<String>)
+        -> [Template.Row]
+    {
         func row(_ instance: API.Instance, _ weight: Int64) -> Template.Row? {
             Template.Row(app: app.name, instance, weight: weight, scheme: scheme)
         }
         let others = CallerView.rows(app.data ?? API.App(), zone: zone).filter {
             row($0.instance, 1) == nil
         }
-        let usable = CallerView.rows(app.data ?? API.App(), zone: zone) { row($0, 1) != nil }
+        let usable = CallerView.rows(app.data ?? API.App(), zone: zone) {
+            row($0, 1).map { !missing.contains($0.hostName ?? "") } ?? false
+        }
         let weights = CallerView.weights(usable.map(\.weight), atMost: weightMax)
         let rows = zip(usable, weights).compactMap { row($0.instance, $1) }
         let percent = CallerView.percentMoved(from: usable.map(\.weight), to: weights)
@@ -152,11 +163,6 @@ struct RenderedFile {
         return rows
     }
 
-    private mutating func tell(leftOut filled: Template.Filled) {
-        if filled.leftOut.isEmpty { return }
-        tell("\(path): instances left out: \(filled.leftOut.joined(separator: "; "))")
-    }
-
     private mutating func tell(_ sentence: String) {
         telling.insert(sentence)
         if told.contains(sentence) { return }
@@ -167,6 +173,7 @@ struct RenderedFile {
         switch Termination.undisturbed({ output.write(text) }) {
         case .failure(let failure):
             tell("\(path): cannot be written: \(failure)")
+            isRetryDue = true
             return false
         case .success(let isAtomic):
             if !isAtomic, !exchange(&isWrittenInPlace, with: true) {

@@ -7,6 +7,8 @@ struct Template {
     struct Row: Equatable {
         let words: [String: String]
         let metadata: [String: String]
+        /// The host of the address, unless that host is an IP address.
+        let hostName: String?
 
         /// `weight`: the final one. Nil if the instance has no address of the scheme that can be
         /// called.
@@ -18,6 +20,7 @@ struct Template {
                 return nil
             }
             metadata = Dictionary(instance.metadata.entries.map { ($0.name, $0.value) }) { $1 }
+            hostName = IPAddress(end.host) == nil ? end.host : nil
             words = [
                 "appid": app, "zone": instance.key.zone, "hostname": instance.key.hostname,
                 "version": instance.version,
@@ -117,6 +120,13 @@ struct Template {
     /// False for a file that is empty, or was cut short.
     var hasList: Bool { parts.contains { if case .each = $0 { true } else { false } } }
 
+    func writesHosts(of app: String) -> Bool {
+        parts.contains {
+            guard case .each(app, let lines) = $0 else { return false }
+            return lines.contains { Template.words(in: $0[...]).contains("host") }
+        }
+    }
+
     private mutating func note(_ line: Int, _ sentence: String) {
         problem = problem ?? "line \(line + 1): \(sentence)"
     }
@@ -130,8 +140,12 @@ struct Template {
         var emptyApps: [String] = []
     }
 
-    /// `isRaw`: values are written whatever characters they have.
-    func filled(_ rows: [String: [Row]], isRaw: Bool) -> Filled {
+    /// Nothing listens on port 1 of this address.
+    static let refusingHost = "127.0.0.1"
+
+    /// `isRaw`: values are written whatever characters they have. A list without an instance gets
+    /// one row whose address refuses, because nginx cannot load an empty upstream.
+    func filled(_ rows: [String: [Row]], scheme: String = "http", isRaw: Bool) -> Filled {
         var filled = Filled()
         var lines: [String] = []
         for part in parts {
@@ -156,7 +170,12 @@ struct Template {
                         Template.filled($0) { $0 == "index" ? "\(count)" : row.value(of: $0) }
                     }
                 }
-                if count == 0 { filled.emptyApps.append(app) }
+                if count > 0 { continue }
+                filled.emptyApps.append(app)
+                let host = Template.refusingHost
+                let known = ["appid": app, "scheme": scheme, "host": host, "hostname": host]
+                // A proxy accepts 1 as a port, as a weight and as a name.
+                lines += inner.map { Template.filled($0) { known[$0] ?? "1" } }
             }
         }
         filled.text = lines.joined(separator: "\n")

@@ -19,10 +19,8 @@ struct WatchCommand: ClientCommand {
             With --template and --output, the instances are written to a file instead. Use this \
             for a program that reads its backends from a file, such as nginx. The file is replaced \
             atomically, and only if its content changed. Then the --exec command runs, and is \
-            retried if it fails. If an app loses its last instance, the file keeps the app's last \
-            known instances. The file is first written when each of its apps has had an instance. \
-            If an app may have no instance, give that app its own watch and its own file. SIGHUP \
-            makes watch read the template again.
+            retried if it fails. An app without a usable instance gets one row with the address \
+            127.0.0.1:1, which refuses connections. SIGHUP makes watch read the template again.
 
             TEMPLATE
               upstream demo {
@@ -39,7 +37,8 @@ struct WatchCommand: ClientCommand {
 
             Providers choose these values, so they are checked. An instance is left out if a value \
             that the template uses is empty, or has characters other than letters, digits and \
-            ._:/@+%=,-[]. The flag --raw turns the check off.
+            ._:/@+%=,-[]. It is also left out while its {{host}} is a name that does not resolve. \
+            Names are looked up every 30 s. The flag --raw turns these checks off.
 
             EXAMPLE
               $ discovery watch demo.hello
@@ -91,7 +90,7 @@ struct WatchCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Scale an app's weights down to this maximum; HAProxy needs 256. Default: none.",
+            "Scale an app's weights down to this maximum. Default: 256, HAProxy's limit.",
             valueName: "number"))
     var weightMax: Int32?
 
@@ -140,12 +139,13 @@ struct WatchCommand: ClientCommand {
             CommandOutput.note(advice + "the changes of all apps")
         }
         var changes = ListChanges()
-        var isDue = false
+        file?.keepRetrying()
         while true {
-            let data = try follower.next(registry, isQuick: isDue)
-            if file != nil, data == nil { follower.confirm(at: registry) }
-            isDue = file?.advance(follower.apps) ?? false
-            guard let data, file == nil else { continue }
+            if let file {
+                follower.confirm(at: registry)
+                file.advance(follower.apps)
+            }
+            guard let data = try follower.next(registry), file == nil else { continue }
             if format.json {
                 try format.show(data.tree)
             } else {
@@ -158,30 +158,20 @@ struct WatchCommand: ClientCommand {
     }
 }
 
-/// Lets a signal's thread render the file while the main thread waits for a poll.
+/// Lets a signal's thread and a timer render the file while the main thread waits for a poll.
 private final class SharedFile: Sendable {
-    private let state: Mutex<(file: RenderedFile, apps: [AppFollower.App])>
+    private let file: Mutex<RenderedFile>
 
-    init(_ file: RenderedFile) { state = Mutex((file, [])) }
+    init(_ file: RenderedFile) { self.file = Mutex(file) }
 
-    func advance(_ apps: [AppFollower.App]) -> Bool {
-        state.withLock { state in
-            state.apps = apps
-            return state.file.advance(apps)
-        }
-    }
+    func advance(_ apps: [AppFollower.App]) { file.withLock { $0.advance(apps) } }
 
-    @Sendable func reload() {
-        state.withLock { $0.file.readTemplateAgain() }
-        advance(attempts: 20)
-    }
+    @Sendable func reload() { file.withLock { $0.readTemplateAgain() } }
 
-    /// The attempts last as long as the main thread's poll may be held.
-    private func advance(attempts: Int) {
-        let isDue = state.withLock { !$0.apps.isEmpty && $0.file.advance($0.apps) }
-        guard isDue, attempts > 1 else { return }
+    func keepRetrying() {
         DispatchQueue.global().asyncAfter(deadline: .now() + 2) {
-            self.advance(attempts: attempts - 1)
+            self.file.withLock { $0.retry() }
+            self.keepRetrying()
         }
     }
 }
