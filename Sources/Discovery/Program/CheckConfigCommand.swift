@@ -10,8 +10,9 @@ struct CheckConfigCommand: ClientCommand {
         abstract: "Check a configuration file without starting a node.",
         discussion: """
             Use this command before you start a node with a changed file. The command prints every \
-            setting in effect as a line of TOML, then "ok". If something is wrong, it prints each \
-            problem as a line on stderr instead, and exits with 1.
+            setting in effect as a line of TOML, then "ok". If something is wrong, or a node would \
+            ignore a scheduler file, it prints each problem as a line on stderr instead, and exits \
+            with 1.
 
             EXAMPLE
               $ discovery check-config config/discovery.toml | tail -1

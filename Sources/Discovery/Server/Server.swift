@@ -47,13 +47,13 @@ package enum Server {
             throw ConfigurationProblems(all: error.all + (omission.map { [.refused($0)] } ?? []))
         }
         // Also while rights are off: an operator checks the file before turning them on.
-        let rights = loaded.configuration.auth.file
-        if !rights.isEmpty { _ = try Principals(try ConfigurationFile(path: rights)) }
+        var warnings = try checkACLs(loaded.configuration)
         _ = try NodeTLS.read(loaded.configuration.tls)
-        var warnings = FilePermissions.warnings(about: loaded.configuration)
+        warnings += FilePermissions.warnings(about: loaded.configuration)
         if let warning = loaded.configuration.store.warning { warnings.append(warning) }
         return loaded.effective.map(\.description)
-            + (try checkSchedules(loaded.configuration.scheduler))
+            + (try checkSchedules(
+                loaded.configuration.scheduler, env: loaded.configuration.identity.env))
             + loaded.configuration.advice.map { "# advice: \($0)" }
             + warnings.map { "# warning: \($0)" }
             + loaded.ignoredKeys.map {
@@ -61,28 +61,41 @@ package enum Server {
             }
     }
 
-    /// Returns comments on the files. A folder that no setting names stops no start.
-    private static func checkSchedules(_ settings: SchedulerSettings) throws(ConfigurationProblems)
+    /// Returns the warnings about the ACL file.
+    private static func checkACLs(_ configuration: Configuration) throws(ConfigurationProblems)
+        -> [String]
+    {
+        let path = configuration.auth.file
+        if path.isEmpty { return [] }
+        let patterns = try Principals(try ConfigurationFile(path: path)).all.flatMap {
+            $0.readable ?? $0.write
+        }
+        return Set(patterns.map { String(decoding: $0.env, as: UTF8.self) }).sorted()
+            .compactMap { Message.caseWarning(of: $0, known: configuration.identity.env, in: path) }
+    }
+
+    /// Returns comments on the files. Throws if a node would ignore a file.
+    private static func checkSchedules(_ settings: SchedulerSettings, env: String)
+        throws(ConfigurationProblems)
         -> [String]
     {
         if settings.folder.isEmpty { return [] }
         var files = settings.files
-        var (problems, comments): ([ConfigurationError], [String]) = ([], [])
+        var (problems, warnings): ([ConfigurationError], [String?]) = ([], [])
         for news in files.look().news {
             switch news {
-            case .wrong(let path, let problem, _) where settings.isImplied:
-                comments.append("# ignored: \(path): \(problem)")
             case .wrong(let path, let problem, _):
                 problems.append(.unreadable(path: path, reason: problem))
             case .ignored(let path):
-                comments.append("# ignored: \(path), because its name does not end in .json")
-            case .taken, .dropped: break
+                problems.append(.unreadable(path: path, reason: "its name does not end in .json"))
+            case .taken(let path, let app, _):
+                warnings.append(Message.caseWarning(of: app.envName, known: env, in: path))
+            case .dropped: break
             }
         }
         if !problems.isEmpty { throw ConfigurationProblems(all: problems) }
         return ["# schedules from files: \(files.inEffect.count)"]
-            + comments.map { Message.shown($0) }
-            + (files.needsShape ? ["# warning: \(SchedulerSettings.shapeAdvice)"] : [])
+            + warnings.compactMap { $0.map { "# warning: \($0)" } }
     }
 
     private static func load(

@@ -1,6 +1,12 @@
 /// Quotes input in error messages. A quote is short and printable, because it goes to logs and
 /// terminals.
 package enum Message {
+    /// A warning for a file that names `env` where it probably means `known`; otherwise nil.
+    package static func caseWarning(of env: String, known: String, in path: String) -> String? {
+        guard env != known, env.lowercased() == known.lowercased() else { return nil }
+        return shown("\(path): the env \(env) is not \(known), because case counts")
+    }
+
     /// How many bytes of input one message may quote.
     package static let quoteBytesMax = 64
 

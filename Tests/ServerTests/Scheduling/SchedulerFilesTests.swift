@@ -342,7 +342,7 @@ private func == (
         var settings = SchedulerSettings()
         settings.folder = folder.path
         let watcher = FileWatcher(
-            try #require(SchedulerFolder(settings: settings, logger: silentLogger)))
+            try #require(SchedulerFolder(settings: settings, env: "dev", logger: silentLogger)))
         let reported = Mutex(0)
         watcher.start { changes in reported.withLock { $0 += changes.count } }
         watcher.stop()

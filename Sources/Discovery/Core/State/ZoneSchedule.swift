@@ -33,13 +33,16 @@ package struct ZoneSchedule: Equatable, Sendable {
     package let encoded: [UInt8]
     /// Whether no operator has vouched for that shape, by a setting or by a file.
     package let isShapeGuessed: Bool
-    /// A hash of the rules, the remark and what clients are shown of the rules, in whatever shape.
+    /// The shown rules, if clients that may read either shape get an array in place of `encoded`.
+    /// That holds if the file is written as an array, and no setting has chosen a shape.
+    package let arrayRules: [Rule]?
+    /// A hash of the rules, the remark and what clients are shown, whatever shape is set.
     let digest: UInt64
 
     /// Rules and shares may have any order. If several name the same zone, the last counts.
     /// `showing` picks what clients see of the sorted rules.
     package init(
-        rules: [Rule], remark: [UInt8] = [], isShapeGuessed: Bool = false,
+        rules: [Rule], remark: [UInt8] = [], isShapeGuessed: Bool = false, isArray: Bool = false,
         showing: ([Rule]) -> [Rule] = { $0 }, encoded: (_ shown: [Rule]) -> [UInt8]
     ) {
         let sorted = ZoneSchedule.last(of: rules, by: \.caller).map { rule in
@@ -50,7 +53,8 @@ package struct ZoneSchedule: Equatable, Sendable {
         (self.remark, self.isShapeGuessed) = (remark, isShapeGuessed)
         let shown = showing(sorted)
         self.encoded = encoded(shown)
-        let start = ByteHash.common.wide(remark.span) ^ (isShapeGuessed ? 1 : 0)
+        arrayRules = isArray ? shown : nil
+        let start = ByteHash.common.wide(remark.span) ^ (isShapeGuessed ? 1 : 0) ^ (isArray ? 2 : 0)
         let whole = Self.digest(of: sorted, after: start)
         digest = shown == sorted ? whole : Self.digest(of: shown, after: whole)
     }

@@ -63,15 +63,16 @@ struct Steering: Equatable {
         if !kept.isEmpty { all = spill(all, zones, kept) }
         if all.isEmpty, file == nil { return nil }
         let (remark, names) = (file?.remark ?? [], Set(zones.map(\.name)))
-        let isGuessed = file == nil && !format.isChosen
-        return ZoneSchedule(rules: all, remark: remark, isShapeGuessed: isGuessed) { sorted in
+        let (isGuessed, isArray) = (file == nil && !format.isChosen, file?.arrayRules != nil)
+        return ZoneSchedule(rules: all, remark: remark, isShapeGuessed: isGuessed, isArray: isArray)
+        { sorted in
             sorted.map { rule in
                 ZoneSchedule.Rule(
                     caller: rule.caller,
                     shares: rule.shares.filter { $0.weight > 0 && names.contains($0.zone) })
             }
             .filter { !$0.shares.isEmpty }
-            .map { format.isForGoSDK ? GoSDKLimit.fitting($0, zones) : $0 }
+            .map { format.isForGoSDK || isArray ? GoSDKLimit.fitting($0, zones) : $0 }
         } encoded: {
             format.encode($0, remark)
         }

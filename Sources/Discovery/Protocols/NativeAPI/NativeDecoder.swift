@@ -67,7 +67,7 @@ package final class NativeDecoder {
             AnyEncoder(
                 NativeEncoder(
                     format: format, hidesNodeAddresses: true,
-                    hidesGuessedShapes: isOfBlademaster(request)))
+                    readsEitherShape: isOfBlademaster(request)))
         case .polls where isOfBlademaster(request): NativeEncoder.blademasterPolls
         default: NativeEncoder.shared(for: format)
         }

@@ -15,7 +15,7 @@ struct NativeEncoder: ResponseEncoder {
     var hidesNodeAddresses = false
     /// The Go SDK and kratos before 2.0 share a user agent, but not the shape of a schedule. The
     /// wrong shape makes them discard the whole response, with the apps of other teams.
-    var hidesGuessedShapes = false
+    var readsEitherShape = false
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
@@ -61,9 +61,11 @@ struct NativeEncoder: ResponseEncoder {
     private func appFragment(of view: AppView) -> AppFragment {
         if case .balance(let zone) = format { return .balance(view.decision(for: zone)) }
         let key = view.app.packed
+        let dependsOnClient =
+            view.schedule?.isShapeGuessed == true || view.schedule?.arrayRules != nil
         return .list(
             format.shape, hidesAddresses: hidesNodeAddresses && Node.isNodesApp(key.span),
-            hidesSchedule: hidesGuessedShapes && view.schedule?.isShapeGuessed == true,
+            readsEitherShape: readsEitherShape && dependsOnClient,
             withCursor: format == .deltas, isShaped: view.isShaped && format.showsShapedWeights)
     }
 
@@ -82,7 +84,7 @@ struct NativeEncoder: ResponseEncoder {
     }
 
     static let blademasterPolls = AnyEncoder(
-        NativeEncoder(format: .polls, hidesGuessedShapes: true))
+        NativeEncoder(format: .polls, readsEitherShape: true))
 
     private static let plain = make(.plain)
     private static let renew = make(.renew)
@@ -99,7 +101,8 @@ struct NativeEncoder: ResponseEncoder {
 
 private enum AppFragment: FragmentEncoder {
     case list(
-        InstancesShape, hidesAddresses: Bool, hidesSchedule: Bool, withCursor: Bool, isShaped: Bool)
+        InstancesShape, hidesAddresses: Bool, readsEitherShape: Bool, withCursor: Bool,
+        isShaped: Bool)
     /// For callers in this zone; see `AppView.decision`.
     case balance([UInt8]?)
 
@@ -107,10 +110,10 @@ private enum AppFragment: FragmentEncoder {
         try body.stream { out, spill throws(MemoryShortage) in
             switch self {
             case .list(
-                let shape, let hidesAddresses, let hidesSchedule, let withCursor, let isShaped):
+                let shape, let hidesAddresses, let readsEitherShape, let withCursor, let isShaped):
                 try ViewWriter.appendFragment(
                     of: view, shape: shape, hidesAddresses: hidesAddresses,
-                    hidesSchedule: hidesSchedule, withCursor: withCursor, isShaped: isShaped,
+                    readsEitherShape: readsEitherShape, withCursor: withCursor, isShaped: isShaped,
                     to: &out, spill)
             case .balance(let zone):
                 try BalanceWriter.append(view, zone: zone ?? [], to: &out, spill)

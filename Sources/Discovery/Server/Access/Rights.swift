@@ -125,6 +125,8 @@ final class Rights: Sendable {
 }
 
 extension AppKey {
+    var envName: String { String(decoding: packed[env.range], as: UTF8.self) }
+
     /// The app as rights name it: `prod/shop.api`.
     var fullName: String {
         [env, appid].map { String(decoding: packed[$0.range], as: UTF8.self) }.joined(

@@ -13,12 +13,6 @@ struct SchedulerSettings: Sendable, Equatable {
     /// Whether `folder` is that of the configuration file, and no setting has named it.
     var isImplied = false
 
-    static let shapeFault =
-        "a scheduler file has the list zones, but is sent in the shape object, which the Go SDK "
-        + "cannot read"
-    static let shapeRemedy = "set scheduler.shape"
-    static let shapeAdvice = "\(shapeFault): \(shapeRemedy)"
-
     init() {}
 
     /// A bilibili node's folder works as it is: the schedules beside `discovery.toml` count, and a

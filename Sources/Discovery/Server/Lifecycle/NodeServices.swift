@@ -22,8 +22,10 @@ struct NodeServices: Sendable {
     init(_ loaded: Configuration.Loaded, logger: Logger) throws {
         let configuration = loaded.configuration
         self.logger = logger
-        scheduler = SchedulerFolder(settings: configuration.scheduler, logger: logger)
-            .map(FileWatcher.init)
+        scheduler = SchedulerFolder(
+            settings: configuration.scheduler, env: configuration.identity.env, logger: logger
+        )
+        .map(FileWatcher.init)
         store = try StoreWriter(
             settings: configuration.store, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)

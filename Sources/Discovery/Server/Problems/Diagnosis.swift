@@ -25,7 +25,6 @@ struct ProcessFacts: Sendable {
     var lossyPeers: Set<String> = []
     /// The IP addresses from which this node has lately refused a node's write.
     var refusedSenders: Set<String> = []
-    var needsSchedulerShape = false
 }
 
 /// Finds the problems of a node. A pure function of its facts, which ignores `Problem.Kind.grace`.
@@ -341,10 +340,7 @@ struct Diagnosis {
             remedy: "discovery rules shows which; start such instances before you turn anything off"
         )
         let isExempt = node.rules.entries.contains { $0.subject.app == nil && $0.exemptCount > 0 }
-        let shape = Problem(
-            .ruleIneffective, "scheduler.shape", .warning, SchedulerSettings.shapeFault,
-            remedy: SchedulerSettings.shapeRemedy)
-        return (isExempt ? [exemption] : []) + (process.needsSchedulerShape ? [shape] : [])
+        return (isExempt ? [exemption] : [])
             + node.rules.faults.map { app, rule, cause in
                 let fault = "\(rule): \(cause)"
                 return Problem(.ruleIneffective, fault, .warning, app: app, fault, remedy: remedy)

@@ -90,7 +90,6 @@ final class ProblemList: Sendable {
         facts.nextACLEnd = rights.nextEnd
         facts.differences = services.shared.differences(at: facts.now.monotonic)
         facts.refusedSenders = services.audit.refusedSenders.recent(at: facts.now.monotonic)
-        facts.needsSchedulerShape = services.scheduler?.status.needsShape ?? false
         facts.lossyPeers = services.loss.lossyPeers(at: facts.now.monotonic)
         return facts
     }

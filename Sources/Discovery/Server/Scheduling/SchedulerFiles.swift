@@ -82,9 +82,6 @@ struct SchedulerFiles {
         files.values.contains { $0.content.isList && !$0.content.schedules.isEmpty }
     }
 
-    /// Whether a file may be meant for clients that cannot read the shape in which it is sent.
-    var needsShape: Bool { shape == .auto && files.values.contains(where: \.content.hasArrayForm) }
-
     /// Equal on nodes with the same schedules, whatever their files are called.
     var digest: UInt32 {
         let digest = inEffect.reduce(UInt64(0)) { digest, entry in

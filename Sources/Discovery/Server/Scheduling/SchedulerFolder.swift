@@ -9,26 +9,26 @@ struct SchedulerFolder: WatchedSource {
         /// Equal on nodes with the same schedules: 32 bits.
         var digest: UInt32 = 0
         var problems = 0
-        var needsShape = false
     }
 
     static let pollMilliseconds = 1_000
 
+    /// The node's own env.
+    private let env: String
     private let logger: Logger
     private var files: SchedulerFiles
     private var unlogged: [SchedulerFiles.News] = []
 
     /// Nil without a folder.
-    init?(settings: SchedulerSettings, logger: Logger) {
+    init?(settings: SchedulerSettings, env: String, logger: Logger) {
         if settings.folder.isEmpty { return nil }
-        self.logger = logger
+        (self.env, self.logger) = (env, logger)
         files = settings.files
     }
 
     var status: Status {
         Status(
-            schedules: files.inEffect.count, digest: files.digest, problems: files.problemCount,
-            needsShape: files.needsShape)
+            schedules: files.inEffect.count, digest: files.digest, problems: files.problemCount)
     }
 
     mutating func poll() -> [Scheduled]? {
@@ -47,6 +47,9 @@ struct SchedulerFolder: WatchedSource {
             logger.notice(
                 "a schedule is in effect",
                 metadata: fields(app, path).merging(["zones": "\(rules)"]) { $1 })
+            if let warning = Message.caseWarning(of: app.envName, known: env, in: path) {
+                logger.warning("scheduler: \(warning)")
+            }
         case .dropped(let path, let app):
             logger.notice("a schedule is no longer in effect", metadata: fields(app, path))
         case .ignored(let path):
@@ -60,7 +63,7 @@ struct SchedulerFolder: WatchedSource {
     private func fields(_ app: AppKey, _ path: String) -> Logger.Metadata {
         [
             "appid": "\(String(decoding: app.packed[app.appid.range], as: UTF8.self))",
-            "env": "\(String(decoding: app.packed[app.env.range], as: UTF8.self))",
+            "env": "\(app.envName)",
             "file": "\(path)",
         ]
     }

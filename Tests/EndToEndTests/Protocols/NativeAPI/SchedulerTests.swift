@@ -18,6 +18,11 @@ extension SideBySideTests {
                 + #""remark":""}"#
         }
 
+        private static let settings = """
+            env.zone = "sh001"
+            env.DeployEnv = "dev"
+
+            """
         private static let poll = "/discovery/polls?env=dev&hostname=c&appid=demo.app"
         private static let fetch = "/discovery/fetch?env=dev&appid=demo.app&status=1"
         private static let balance = "/discovery/balance?env=dev&appid=demo.app&zone="
@@ -65,6 +70,57 @@ extension SideBySideTests {
             #expect(
                 try node.get(Self.fetch).text.contains(
                     #""scheduler":[{"src":"sh001","dst":{"sh001":3}}]"#))
+        }
+
+        @Test func `a client that may read either shape gets the form of the file`() throws {
+            let folder = try TemporaryFolder()
+            let array = #"[{"src":"sh001","dst":{"sh001":3}}]"#
+            try folder.write("demo.json", #"{"app_id":"demo.app","env":"dev","zones":\#(array)}"#)
+            let node = try NodeProcess("[scheduler]\nfolder = \"\(folder.path)\"\n")
+            #expect(try node.register("a").code == 0)
+            func poll(as agent: String) throws -> String {
+                let path = "/discovery/polls?env=dev&appid=demo.app&latest_timestamp=0"
+                return try node.get(path, ["User-Agent: \(agent)"]).text
+            }
+            #expect(try poll(as: "blademaster go1.13").contains(#""scheduler":\#(array)"#))
+            #expect(try poll(as: "go-resty/2.7.0").contains(shown(3)))
+            let latest = try node.latest()
+            try folder.write("demo.json", schedule(3))
+            #expect(try eventually { try poll(as: "blademaster go1.13").contains(shown(3)) })
+            #expect(try node.latest() > latest)
+        }
+
+        @Test(arguments: ["typo.json", "demo.yaml"])
+        func `check-config fails if a file is ignored`(name: String) throws {
+            let folder = try TemporaryFolder()
+            // Other suffixes count only in a folder that a setting names.
+            let named = name.hasSuffix(".yaml") ? "scheduler.folder = \"\(folder.path)\"\n" : ""
+            try folder.write("discovery.toml", Self.settings + named)
+            try folder.write(name, #"{"app_id": "pay"}"#)
+            let ended = try Command.run(["check-config", folder.path(of: "discovery.toml")])
+            #expect(ended.code == 1 && ended.output == "" && ended.errors.contains(name))
+        }
+
+        @Test func `an env that differs only by case gets a warning in every kind of file`() throws
+        {
+            let folder = try TemporaryFolder()
+            try folder.write("demo.json", schedule(3).replacing("dev", with: "DEV"))
+            try folder.write("acl.toml", "[team]\nwrite = [\"DEV/a\"]\n")
+            let acls = "auth.file = \"\(folder.path(of: "acl.toml"))\"\n"
+            try folder.write("discovery.toml", Self.settings + acls)
+            let warning = ": the env DEV is not dev, because case counts"
+            let checked = try Command.run(["check-config", folder.path(of: "discovery.toml")])
+            for name in ["demo.json", "acl.toml"] {
+                #expect(checked.output.contains(name + warning), "\(checked.errors)")
+            }
+            let node = try NodeProcess("[scheduler]\nfolder = \"\(folder.path)\"\n")
+            #expect(eventually { node.child.errors.text.contains("demo.json" + warning) })
+            #expect(try node.register("a", [("env", "DEV")]).code == 0)
+            try folder.write("export", try Command.run(["export"], node).output)
+            #expect(try node.cancel("a", [("env", "DEV")]).code == 0)
+            let importer = try Command.start(
+                ["import", folder.path(of: "export")], node, variables: ["DEPLOY_ENV": "dev"])
+            #expect(eventually { importer.errors.text.contains("export" + warning) })
         }
 
         @Test func `a node without its scheduler folder serves all the same`() throws {

@@ -55,6 +55,25 @@ import Testing
         #expect(other.schedule == (try parse(ScheduleTests.file).schedule))
     }
 
+    @Test(arguments: [
+        (#""clients": {}, "remark": null"#, #""clients": {}"#),
+        (#""clients": null"#, #""clients": {}"#),
+        (#""clients": null, "zones": []"#, #""zones": []"#),
+        (#""clients": {}, "zones": null"#, #""clients": {}"#),
+        (#""clients": {"a": null}"#, #""clients": {"a": {"zones": {}}}"#),
+        (#""clients": {"a": {"zones": null}}"#, #""clients": {"a": {"zones": {}}}"#),
+        (
+            #""clients": {"a": {"zones": {"b": {"weight": null}}}}"#,
+            #""clients": {"a": {"zones": {"b": {"weight": 0}}}}"#
+        ),
+        (#""zones": [{"src": "a", "dst": null}]"#, #""zones": [{"src": "a", "dst": {}}]"#),
+    ])
+    func `null is the empty value of a key`(_ withNull: String, _ clean: String) throws {
+        let found = try parse(#"{"app_id": "a", "env": "e", \#(withNull)}"#, .auto)
+        let wanted = try parse(#"{"app_id": "a", "env": "e", \#(clean)}"#, .auto)
+        #expect(found.schedule == wanted.schedule)
+    }
+
     @Test func `clients are shown the shape that is set`() throws {
         let object = try parse(ScheduleTests.file, .object).schedule
         let array = try parse(ScheduleTests.file, .array).schedule

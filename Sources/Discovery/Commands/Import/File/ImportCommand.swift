@@ -72,6 +72,13 @@ struct ImportCommand: ClientCommand {
                 CommandOutput.note("warning: \(place): the name \"\(name)\" has spaces around it")
             }
         }
+        let known = try EnvOptions.valueIfAny(nil, at: registry) ?? ""
+        for env in Set(due.map(\.instance.key.env)).sorted() {
+            guard let warning = Message.caseWarning(of: env, known: known, in: file) else {
+                continue
+            }
+            CommandOutput.note("warning: \(warning)")
+        }
         if !dryRun { try register(due, at: registry) }
         try report(lines, due: due)
     }

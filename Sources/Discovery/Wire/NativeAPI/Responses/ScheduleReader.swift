@@ -3,7 +3,8 @@ package import DiscoveryCore
 /// Reads a scheduler file: JSON, for one application in one env, or a list of such objects.
 ///
 /// Both forms of bilibili/discovery are accepted: `clients`, as in its release 1.2, and `zones`, a
-/// list of `src` and `dst`, as in the file for all apps of its release 1.1.
+/// list of `src` and `dst`, as in the file for all apps of its release 1.1. As in Go, null is
+/// the empty value of any key.
 package enum ScheduleReader {
     /// The limit for one schedule, which is repeated in every answer about its application.
     package static let bytesMax = 65_536
@@ -14,8 +15,6 @@ package enum ScheduleReader {
         package var schedules: [Scheduled] = []
         /// Whether the file is a list of apps. The clients of such a file read the shape `array`.
         package var isList = false
-        /// Whether a schedule has the form `zones`, as the shape `array` has.
-        package var hasArrayForm = false
 
         package init(isList: Bool = false) { self.isList = isList }
     }
@@ -43,7 +42,6 @@ package enum ScheduleReader {
             } catch {
                 throw content.isList ? Rejection("item \(index + 1): \(error.message)") : error
             }
-            if item["zones"] != .null { content.hasArrayForm = true }
         }
         return content
     }
@@ -66,11 +64,15 @@ package enum ScheduleReader {
         private var env: [UInt8]?
         private var remark: [UInt8] = []
         private var rules: [ZoneSchedule.Rule]?
+        /// `clients` or `zones`: the key with the rules, or else a key that is null.
+        private var form: String?
 
         mutating func take(_ name: String, _ value: JSONTree) throws(Rejection) {
             switch name {
             case "app_id": appid = try Self.name(value, name)
             case "env": env = try Self.name(value, name)
+            case "remark" where value == .null: break
+            case "clients" where value == .null, "zones" where value == .null: form = form ?? name
             case "remark":
                 guard case .text(let text) = value else {
                     throw Self.wrong(name, value.found, allowed: "a string")
@@ -80,6 +82,7 @@ package enum ScheduleReader {
                 guard rules == nil else {
                     throw Rejection("the file has both clients and zones: use only one of them")
                 }
+                form = name
                 rules = try name == "clients" ? Self.clients(value) : Self.zones(value)
             default:
                 throw Rejection(
@@ -91,13 +94,15 @@ package enum ScheduleReader {
         func scheduled(_ shape: SchedulerShape) throws(Rejection) -> Scheduled {
             guard let appid else { throw Self.wrong("app_id", "missing", allowed: Self.nameRule) }
             guard let env else { throw Self.wrong("env", "missing", allowed: Self.nameRule) }
-            guard let rules else {
+            guard let form else {
                 throw Self.wrong("clients", "missing", allowed: Self.clientsRule)
             }
             guard let app = AppKey(env: env, appid: appid) else {
                 throw Self.wrong("app_id", "too long", allowed: Self.nameRule)
             }
-            let schedule = ZoneSchedule(rules: rules, remark: remark, shape: shape)
+            let schedule = ZoneSchedule(
+                rules: rules ?? [], remark: remark, shape: shape,
+                isArray: shape == .auto && form == "zones")
             guard schedule.encoded.count <= ScheduleReader.bytesMax else {
                 throw Rejection(
                     "the schedule takes \(schedule.encoded.count) bytes in each answer; at most "
@@ -142,6 +147,7 @@ package enum ScheduleReader {
         }
 
         private static func weight(_ value: JSONTree, _ key: String) throws(Rejection) -> Int64 {
+            if value == .null { return 0 }
             guard case .integer(let weight) = value, weightRange.contains(weight) else {
                 throw wrong(key, value.found, allowed: weightRule)
             }
@@ -151,6 +157,7 @@ package enum ScheduleReader {
         private static func members(
             _ value: JSONTree, _ key: String, allowed: String
         ) throws(Rejection) -> [JSONTree.Member] {
+            if value == .null { return [] }
             guard case .object(let members) = value else {
                 throw wrong(key, value.found, allowed: allowed)
             }
@@ -161,6 +168,7 @@ package enum ScheduleReader {
         private static func only(
             _ name: String, of value: JSONTree, _ key: String
         ) throws(Rejection) -> JSONTree {
+            if value == .null { return .null }
             let members = try members(value, key, allowed: "an object with the key \(name)")
             for member in members where member.name != name {
                 throw Rejection(

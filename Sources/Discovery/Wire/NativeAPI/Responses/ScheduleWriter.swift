@@ -8,8 +8,8 @@ package enum SchedulerShape: String, Sendable, CaseIterable {
     case object
     /// `[{"src":"sh001","dst":{"sh002":1}}]`: the Go SDK, kratos before v0.3.
     case array
-    /// As `object`, but clients that may need `array` are shown no schedule that comes only from
-    /// traffic rules.
+    /// As `object`, but clients that may need `array` get a file's schedule in the file's form, and
+    /// no schedule that comes only from traffic rules.
     case auto
 }
 
@@ -22,11 +22,13 @@ extension ScheduleFormat {
 }
 
 extension ZoneSchedule {
-    package init(rules: [Rule], remark: [UInt8], shape: SchedulerShape) {
-        self.init(rules: rules, remark: remark) { Self.encoded($0, remark, shape) }
+    package init(rules: [Rule], remark: [UInt8], shape: SchedulerShape, isArray: Bool = false) {
+        self.init(rules: rules, remark: remark, isArray: isArray) {
+            Self.encoded($0, remark, shape)
+        }
     }
 
-    fileprivate static func encoded(_ rules: [Rule], _ remark: [UInt8], _ shape: SchedulerShape)
+    static func encoded(_ rules: [Rule], _ remark: [UInt8], _ shape: SchedulerShape)
         -> [UInt8]
     {
         var out: [UInt8] = []

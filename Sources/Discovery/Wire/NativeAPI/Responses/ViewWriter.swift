@@ -9,10 +9,11 @@ package enum ViewWriter {
     /// Writes `{"instances":…,"scheduler":…,"latest_timestamp":T}`, the part of one application in
     /// every answer. Calls `spill` each time that at least `pieceBytes` have been written.
     /// `hidesAddresses`: each instance has an empty env and no addresses. `isShaped`: see
-    /// `ResponseFormat.showsShapedWeights`.
+    /// `ResponseFormat.showsShapedWeights`. `readsEitherShape`: the node cannot tell which
+    /// shape of a schedule the client reads.
     package static func appendFragment<Failure: Error>(
         of view: AppView, shape: InstancesShape, hidesAddresses: Bool = false,
-        hidesSchedule: Bool = false, withCursor: Bool = false, isShaped: Bool = false,
+        readsEitherShape: Bool = false, withCursor: Bool = false, isShaped: Bool = false,
         to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: Spill<Failure>
     ) throws(Failure) {
@@ -39,9 +40,10 @@ package enum ViewWriter {
             out.append("]")
         }
         out.append("}")
-        if let schedule = view.schedule, !hidesSchedule {
+        if let schedule = view.schedule, !(readsEitherShape && schedule.isShapeGuessed) {
             out.append(#","scheduler":"#)
-            out.append(contentsOf: schedule.encoded)
+            let array = readsEitherShape ? schedule.arrayRules : nil
+            out += array.map { ZoneSchedule.encoded($0, [], .array) } ?? schedule.encoded
         }
         appendEnd(of: view, withCursor: withCursor, to: &out)
     }
