@@ -108,8 +108,8 @@ class Rivals:
         left = [f"{node} has {held} for {app}, and not {wanted[app]}"
                 for node in NODES for app in wanted if (held := hosts(node, app)) != wanted[app]]
         for node in NODES:
-            held = contested(node)
+            metadata = contested(node)
             left += [f"{node} lacks the operator's override of {name}" for name in self.overridden
-                     if name not in held or not held[name].get("discovery.eureka.override")
-                     or held[name].get("discovery.eureka.own_override")]
+                     if not metadata.get(name, {}).get("discovery.eureka.override")
+                     or metadata[name].get("discovery.eureka.own_override")]
         return left
