@@ -35,8 +35,9 @@ def occasion(plan: Plan) -> tuple[Fault, str, str] | None:
     return next((
         (fault, machine, node)
         for fault, machine, node in itertools.product(plan.faults, SHARED_MACHINES, nodes)
-        if fault.effect in (Effect.CUT, Effect.STRAND) and (machine, node) in fault.links
-        and fault.end - fault.begin >= LEAST_CUT), None)
+        if fault.effect in (Effect.CUT, Effect.STRAND) and fault.end - fault.begin >= LEAST_CUT
+        # `forward` would find any node that it can still reach.
+        and all((machine, each) in fault.links for each in NODES)), None)
 
 
 def id_of(name: str) -> str:
