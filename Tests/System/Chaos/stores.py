@@ -72,7 +72,10 @@ class Stores:
         self.wait_for(self.unsettled)
         # A released node acknowledges a peer's write that it may still lose.
         if not self.plan.released:
-            self.kill_after_writes()
+            # A peer may have the only copy of the last write, in its memory.
+            self.kill_after_writes([self.writer])
+            for node in self.nodes.values():
+                node.stop()
             self.start(NODES)
             self.wait_for(self.unsettled)
             self.return_without_leases()
@@ -95,13 +98,13 @@ class Stores:
         self.wait_for(lambda: [] if refused.poll() == 1 else [f"{node.name} takes a foreign store"])
         node.delete_store()
 
-    def kill_after_writes(self) -> None:
+    def kill_after_writes(self, names: Sequence[str]) -> None:
         for _ in range(REPLACEMENTS):
             old, self.generation = self.generation, self.generation + 1
             writes = [("register", f"db-{self.generation}"), ("cancel", f"db-{old}")]
             for route, host in reversed(writes) if self.plan.registers_last else writes:
                 self.wait_for(partial(write, self.writer, route, KEPT_APP, host))
-        kill_at_once(list(self.nodes.values()))
+        kill_at_once([self.nodes[name] for name in names])
 
     def return_without_leases(self) -> None:
         register = partial(write, self.writer, "register", RETURNING_APP, lease="1h")
@@ -129,7 +132,7 @@ class Stores:
     def return_from_old_stores(self) -> None:
         """One store has the only copy of the last writes."""
         self.network.cut(both_ways([self.writer], [name for name in NODES if name != self.writer]))
-        self.kill_after_writes()
+        self.kill_after_writes(NODES)
         self.network.cut([])
         for name in self.current:
             self.nodes[name].age_store(self.plan.store_hours)
