@@ -33,6 +33,6 @@ extension Node {
         {
             watches.readiness.noteIncomplete(key.app)
         }
-        watches.readiness.noteArrival(of: key, isInherited: step.input.isCatchUp && !hasReturned)
+        watches.readiness.noteArrival(of: key, upSince: hasReturned ? nil : state.upSince)
     }
 }

@@ -65,6 +65,10 @@ struct Catalogs {
         if application.instanceCount == 0 { unlist(app, listing) }
     }
 
+    mutating func wakeAll(at now: Instant) {
+        for index in catalogs.indices { watchers.changed(CatalogIndex(UInt32(index)), at: now) }
+    }
+
     private mutating func list(_ app: AppIndex, _ key: AppKey) -> Listing {
         let index = ensure(Array(key.packed[key.env.range]))
         defer { catalogs[Int(index)].apps.append(app) }

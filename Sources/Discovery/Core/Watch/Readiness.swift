@@ -201,9 +201,10 @@ struct Readiness {
         if missing.has(subject) { noteIncomplete(app) }
     }
 
-    mutating func noteArrival(of key: InstanceKey, isInherited: Bool) {
+    /// `upSince`: nil for an instance that has registered again after an empty start.
+    mutating func noteArrival(of key: InstanceKey, upSince: WallTime?) {
         missing.remove(key)
-        hasInherited = hasInherited || isInherited
+        if let upSince, upSince < began { hasInherited = true }
     }
 
     /// Called with the timestamps of a client's list and of the node's. `app`: nil for a catalog.

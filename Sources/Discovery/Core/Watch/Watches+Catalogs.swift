@@ -27,13 +27,16 @@ extension Watches {
         if endsWithList { readiness.noteClientList(known, present: latest, of: nil) }
         let isServed = mayServe(index, to: waiter, replacing: waiter.held(known), registry, at: now)
         if known <= 0, !isServed { return .notReady }
-        if isServed, LatestTimestamp.isNews(latest, to: known) {
+        let isNews = LatestTimestamp.isNews(latest, to: known)
+        if isServed, isNews {
             step.journal.statistics.answeredAtOnce += 1
             return catalog(index, registry, at: now)
         }
         if isStopping { return .stopping }
+        // A change that is withheld counts as one that comes later.
         let subscription = CatalogWait(
-            topic: index, latest: known, latestHere: latest, hadInstances: !catalogs.isEmpty(index),
+            topic: index, latest: known, latestHere: isNews && readiness.isBehind ? known : latest,
+            hadInstances: !catalogs.isEmpty(index),
             isNodesApp: false)
         catalogs.watchers.park(waiter, [subscription], at: now)
         return nil
@@ -80,8 +83,7 @@ extension Watches {
             budget -= 1
             let latest = catalogs.latest(index)
             let waiter = catalogs.watchers.waiter(at: wait.waiter)
-            let isOwn = !readiness.isBehind || !LatestTimestamp.differ(wait.latest, wait.latestHere)
-            let held = isOwn ? .own : waiter.held(wait.latest)
+            let held = readiness.isBehind ? waiter.held(wait.latest) : .own
             if LatestTimestamp.differ(latest, wait.latest), latest != wait.latestHere,
                 mayServe(index, to: waiter, replacing: held, registry, at: now)
             {

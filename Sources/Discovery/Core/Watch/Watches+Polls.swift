@@ -199,8 +199,9 @@ extension Watches {
             let count = registry.apps[Int(app)].count(in: zone, waiter.statuses)
             // The change that is held back counts as one that comes later.
             let isPending =
-                polled.isHeldBack && count > 0 && LatestTimestamp.isNews(latest, to: polled.latest)
-            if isPending { throttle.startTimer(of: app) }
+                (polled.isHeldBack || polled.isWithheld) && count > 0
+                && LatestTimestamp.isNews(latest, to: polled.latest)
+            if isPending, polled.isHeldBack { throttle.startTimer(of: app) }
             subscriptions.append(
                 Subscription(
                     topic: app, latest: polled.latest,

@@ -79,7 +79,7 @@ struct Watches {
     @inline(__always)
     mutating func flush(_ registry: inout Registry, in step: inout Step) {
         if exchange(&wasBehind, with: readiness.isBehind), !wasBehind {
-            publishWithheld(&registry, at: step.now)
+            wakeForWithheld(registry, at: step.now)
         }
         if polls.hasWakeUps { wakePolls(&registry, in: &step) }
         if catalogs.isWatched { wakeCatalogWaiters(registry, in: &step) }
@@ -111,10 +111,9 @@ struct Watches {
     }
 
     /// The waiters have missed the changes of the lists that were withheld.
-    private mutating func publishWithheld(_ registry: inout Registry, at now: Instant) {
-        for index in 0..<registry.apps.count where registry.apps[index].instanceCount > 0 {
-            publish(AppIndex(UInt32(index)), version: nil, &registry, at: now)
-        }
+    private mutating func wakeForWithheld(_ registry: borrowing Registry, at now: Instant) {
+        for app in 0..<registry.apps.count { polls.changed(AppIndex(UInt32(app)), at: now) }
+        catalogs.wakeAll(at: now)
     }
 
     mutating func noteRestart(in app: AppIndex, at now: Instant) {

@@ -4,6 +4,7 @@ import DiscoveryCore
 /// deadline. Also checks that a node has one waiter for each held poll, and no others.
 final class WakeChecker: Checker {
     let name = "wake-ups"
+    let seesSteps = true
 
     private struct Place: Hashable {
         let host: Int
@@ -30,6 +31,9 @@ final class WakeChecker: Checker {
     /// not enough: after a pause a node takes many requests at the same time.
     private var changes: [Topic: (time: TimeSpan, step: Int)] = [:]
 
+    /// By host: the last step that began while the node withheld lists.
+    private var withheld: [Int: Int] = [:]
+
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
         case .noted(let host, let note): noted(note, host, world)
@@ -40,6 +44,8 @@ final class WakeChecker: Checker {
                 ?? (isEmpty ? nil : repeated(request, latest, host, world))
         case .answered(let host, _, let request, .unchanged):
             return early(request, host, world)
+        case .willStep(let host) where host.own?.node.withholdsLists == true:
+            withheld[host.index] = world.stepCount
         case .scheduled(let host, let app):
             changes[Topic(host: host.index, app: app)] = (world.now, world.stepCount)
         case .ended: return leftBehind(world)
@@ -78,7 +84,8 @@ final class WakeChecker: Checker {
         _ request: PendingRequest, _ name: Int64, isEmpty: Bool, _ host: Host, _ world: World
     ) -> String? {
         guard case .client(.poll(let app, let latest, let zone, let hold)) = request.request,
-            request.step < world.stepCount, !host.missedDeadline
+            request.step < world.stepCount, !host.missedDeadline,
+            withheld[host.index] ?? -1 < request.step
         else { return nil }
         // The client had this content already under another timestamp, perhaps from a node that is
         // ahead.

@@ -42,7 +42,8 @@ enum Delivery {
         switch request {
         case .nodes: batch.inputs.append(.requested(id, .nodes()))
         case .fetchAll:
-            batch.inputs.append(.requested(id, .query(Query(.everything).judgedAlone())))
+            let query = Query(.everything, needsAllInstances: true)
+            batch.inputs.append(.requested(id, .query(query.judgedAlone())))
         case .exchange(let exchange):
             batch.inputs.append(.requested(id, .exchange(exchange)))
         case .set(let changes, let version, let isSameZone):

@@ -49,7 +49,8 @@ extension World {
         trace.add(now, host.name, "neighbour", "\(action)")
         switch action {
         case .abandon:
-            for number in 0..<2 * options.providers {
+            // No provider has these addresses.
+            for number in 100..<100 + min(2 * options.providers, 100) {
                 register(Neighbour.key(number: number), from: number, at: host)
             }
         case .register: register(Neighbour.twinKey, from: Neighbour.original, at: host)

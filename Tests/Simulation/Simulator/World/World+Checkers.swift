@@ -10,7 +10,8 @@ extension World {
         if faults.contains(.mirrors) { all.append(CopyChecker()) }
         if faults.contains(.stores) {
             all += [StoreChecker(), DurabilityChecker()]
-        } else if options.bilibiliNodes.isEmpty {
+        } else if options.bilibiliNodes.isEmpty, !faults.contains(.garbage) {
+            // Garbage makes a peer look like a bilibili node, whose copy counts as complete.
             all.append(PartialListChecker())
         }
         if faults.contains(.traffic) { all += [TrafficChecker(), ShapingChecker()] }
