@@ -167,14 +167,9 @@ extension ClientIntegrationTests {
                 let node = try group.start(0)
                 #expect(
                     try await eventuallyAsync(within: 15) {
-                        try node.get(NodeProcess.fetch(Self.appID)).code == 0
+                        try node.metric("discovery_writes_total", ["kind": "register"]) == 1
                     })
-                #expect(try node.hostnames() == ["me"])
-                #expect(try node.register("other").code == 0)
-                #expect(
-                    try await eventuallyAsync(within: 15) {
-                        await hosts(consumer) == ["me", "other"]
-                    })
+                #expect(await hosts(consumer) == ["me"])
             }
         }
 

@@ -14,6 +14,8 @@ final class CheckRig {
     var results: [String: CheckRun.Result] = [:]
     var answer: ((_ node: String, CheckRun) -> CheckRun.Result?)?
     var runs: [Run] = []
+    /// What a probe gets that states no `initial`. Most tests are about listed instances.
+    var initial = " initial=passing"
     /// Whether the nodes probe ports, which answer as in `results`.
     var allowsProbes = false {
         didSet { for node in nodes { node.allowProbes() } }
@@ -61,6 +63,9 @@ final class CheckRig {
         at address: String = "d1", more: [(String, String)] = [], from source: UInt64 = 7,
         address url: String? = nil, app: String = "a.b"
     ) -> Outcome? {
+        let checks = checks.map {
+            $0.contains("initial=") || $0.hasPrefix("ttl=") ? $0 : $0 + initial
+        }
         let metadata =
             checks.enumerated().map { ("discovery.check.\($0)", $1) } + [("discovery.lease", lease)]
         var registration = Registration(

@@ -6,6 +6,8 @@ import Testing
 @Suite struct CheckStartTests {
     private let rig = CheckRig(["sh001": ["d1", "d2", "d3"]])
 
+    init() { rig.initial = "" }
+
     @Test func `an instance that starts critical is up at no node until it has passed`() {
         rig.register("a", "/ initial=critical")
         #expect(rig.states("a") == [.critical, .critical, .critical])

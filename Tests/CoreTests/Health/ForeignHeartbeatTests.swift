@@ -28,6 +28,7 @@ import Testing
         for port in [Probe.Result.open, .open, .refused(port: 80), .refused(port: 80)] {
             run(nodes, in: cluster, port: port)
             codes.append(nodes[at].renew("a", on: 2, from: clone)?.code)
+            run(nodes, in: cluster, port: port)
         }
         #expect(codes == [0, 0, 0, isLocal ? 0 : -404])
         #expect(nodes[at].renew("a", on: 3, from: machine)?.code == 0)

@@ -14,15 +14,15 @@ import Testing
     @Test func `the envelopes keep their form`() throws {
         var check = try Check(foreignURL: Array("http://u:p@127.0.0.1:81/a b#c".utf8))
         check.redirects = .strict
-        let options = "interval=10s timeout=2s failures=2 successes=1"
+        let options = "interval=10s timeout=2s failures=2 successes=1 initial=passing"
         #expect(
             check.declaration
                 == "http://localhost:81/a%20b#1.2/redirects=strict,alias=127.0.0.1 \(options)")
         check.method = "POST"
         #expect(
             check.declaration == "http://0/1.2/interval=10s,timeout=2s,failures=2,successes=1,"
-                + "method=POST,redirects=strict,alias=127.0.0.1/http://localhost:81/a%20b "
-                + "interval=1h failures=100 successes=100")
+                + "initial=passing,method=POST,redirects=strict,alias=127.0.0.1/"
+                + "http://localhost:81/a%20b interval=1h failures=100 successes=100")
     }
 
     @Test(arguments: [

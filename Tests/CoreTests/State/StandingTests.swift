@@ -21,7 +21,9 @@ struct StandingTests {
 
     private func run(seconds: Double, renewing hosts: [String]) {
         rig.run(seconds: seconds) {
-            for host in hosts { for zone in ["sh001", "x"] { _ = node.renew(host, zone: zone) } }
+            for host in hosts {
+                _ = node.renew(host, zone: node.held(host) == nil ? "x" : "sh001")
+            }
         }
     }
 

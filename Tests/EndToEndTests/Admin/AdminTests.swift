@@ -96,7 +96,6 @@ extension SideBySideTests {
             #expect(try node.register("a").code == 0)
             #expect(try node.register("w", [("status", "2"), ("zone", "sh002")]).code == 0)
             #expect(try node.post("/discovery/renew", Form.key("a")).code == 0)
-            #expect(try node.post("/discovery/renew", Form.key("x")).code == -404)
             let conflict = [("replication", "true"), ("dirty_timestamp", "1")]
             #expect(try node.post("/discovery/renew", Form.key("a", conflict)).code == -409)
             #expect(
@@ -116,6 +115,7 @@ extension SideBySideTests {
             #expect(try node.post("/discovery/cancel", Form.key("w")).code == -404)
             #expect(
                 try node.post("/discovery/cancel", Form.key("w", [("zone", "sh002")])).code == 0)
+            #expect(try node.post("/discovery/renew", Form.key("x")).code == -404)
             #expect(try node.get("/nowhere").status == 404)
             #expect(try node.get("/discovery/renew").status == 405)
 

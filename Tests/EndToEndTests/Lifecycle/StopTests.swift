@@ -70,7 +70,6 @@ extension EndToEndTests.OneNode {
             let first = try NodeProcess()
             #expect(try first.register("a").code == 0)
             let fetch = "/discovery/fetch?env=dev&appid=demo.app&status=1"
-            let before = try first.get(fetch).json["data"]["latest_timestamp"].int
             let poller = try first.connect()
             try poller.send(Self.polls)
             #expect(try first.holds(1))
@@ -83,8 +82,8 @@ extension EndToEndTests.OneNode {
             #expect(try second.post("/discovery/renew", Form.key("a")).code == -404)
             #expect(try second.register("a").code == 0)
             #expect(try second.post("/discovery/renew", Form.key("a")).code == 0)
-            // A consumer that knows the old timestamp misses nothing.
-            #expect(try second.get(fetch).json["data"]["latest_timestamp"].int > before)
+            // Further providers may be on their way.
+            #expect(try second.get(fetch).code == -500)
         }
     }
 }

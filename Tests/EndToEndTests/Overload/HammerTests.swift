@@ -49,13 +49,12 @@ extension EndToEndTests.UnderLoad {
             #expect(all - polled == total.answered - total.polled)
             #expect(polled + closed >= total.polled)
             #expect(polled + closed <= total.polled + total.abandoned)
-            // A view of everything is shared for a second.
-            #expect(
-                try eventually(within: 3) {
-                    let apps = try node.get("/discovery/fetch/all").json["data"]
-                    let stored = try apps.keys.reduce(0) { try $0 + apps[$1].list.count }
-                    return try node.metric("discovery_instances") == stored
-                })
+            // The renewals of unknown instances make the node withhold `fetch/all`.
+            let apps = try node.get("/discovery/search?env=dev&all_envs=true").json["data"]
+            let zones = try apps.keys.map { try apps[$0]["instances"] }
+            let stored = try zones.flatMap { zone in try zone.keys.map { try zone[$0] } }
+                .reduce(0) { try $0 + $1.list.count }
+            #expect(try node.metric("discovery_instances") == stored)
             #expect(node.stop() == .exited(0), "\(node.child.errors.text)")
         }
     }

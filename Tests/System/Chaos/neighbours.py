@@ -7,7 +7,8 @@ from network import Network
 from stores import differing, write
 from web import Connection, Refused
 
-ABANDONED = [{"env": "load", "zone": ZONES[0], "hostname": f"load-{number}"} for number in range(40)]
+ABANDONED = [
+    {"env": "load", "zone": ZONES[0], "hostname": f"load-{number}"} for number in range(40)]
 DEAD_APP, TWIN_APP = "dead-beside-load", "cloned"
 TWIN = {"appid": TWIN_APP, "zone": ZONES[0], "hostname": "template"}
 TWIN_PORT = 19999

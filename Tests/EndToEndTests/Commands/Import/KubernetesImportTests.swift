@@ -244,7 +244,8 @@ extension SideBySideTests {
             importer.send(SIGSTOP)
             let second = try NodeProcess(flags: ["--listen", port.address])
             // From now on the node refuses to say that it has nothing.
-            #expect(try second.post("/discovery/renew", Form.key("unknown")).code == -404)
+            let lost = Form.key("a", [("appid", "lost")])
+            #expect(try second.post("/discovery/renew", lost).code == -404)
             importer.send(SIGCONT)
             #expect(try eventually(within: 30) { try second.count(of: "register") == 2 })
             #expect(try second.lists("a", "b"))

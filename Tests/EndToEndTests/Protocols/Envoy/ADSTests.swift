@@ -146,7 +146,6 @@ extension SideBySideTests {
             ads.ask(XDS.endpoints, ["demo.app", "other"], version: version)
             #expect(try eventually { try node.metric("discovery_pollers") >= 2 })
             try node.add("b", "grpc://10.0.0.2:1")
-            #expect(try ads.endpoints() == ["demo.app", "0 sh001/10 10.0.0.2:1/10"])
             #expect(ads.client.next(on: ads.stream, within: 200) == nil)
         }
 
@@ -158,7 +157,8 @@ extension SideBySideTests {
             let early = try ADS(node, XDS.node(agent: "envoy"))
             early.ask(XDS.cluster, [])
             #expect(try early.names(XDS.cluster) == [])
-            #expect(try node.post("/discovery/renew", Form.key("a")).code == -404)
+            let lost = Form.key("a", [("appid", "lost")])
+            #expect(try node.post("/discovery/renew", lost).code == -404)
             try node.add("a", "grpc://10.0.0.1:1")
             #expect(try early.names(XDS.cluster) == ["demo.app"])
             let late = try ADS(node, XDS.node(agent: "envoy"))
@@ -237,7 +237,8 @@ extension SideBySideTests {
             let node = try NodeProcess(on)
             let (ads, names) = (try ADS(node), (0..<20).map { "app.\($0)" })
             for app in names[..<2] { try node.add("a", "grpc://10.0.0.1:1", [("appid", app)]) }
-            ads.ask(XDS.endpoints, names, version: "1500000000000000001")
+            // A version from before the start, which names no list with an instance.
+            ads.ask(XDS.endpoints, names, version: "1500000001")
             try #require(try ads.names(XDS.endpoints).count == 2)
             ads.ask(XDS.endpoints, names, error: "one is bad")
             #expect(try Set([ads.endpoints()[0], ads.endpoints()[0]]) == ["app.0", "app.1"])

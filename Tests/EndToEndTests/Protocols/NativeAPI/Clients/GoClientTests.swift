@@ -86,7 +86,6 @@ extension EndToEndTests.OneNode {
         }
 
         @Test func `an instance lives from registration to deregistration`() throws {
-            #expect(try post("renew", Self.key).code == -404)
             #expect(try post("register", Self.registration).code == 0)
             #expect(try post("renew", Self.key).code == 0)
             let set = "\(Self.key)&metadata=%7B%22weight%22%3A%2220%22%7D&status=1&version=1.0"

@@ -34,7 +34,6 @@ extension EndToEndTests.OneNode {
             + "&metadata=%7B%22kratos.v2.serviceinstance.id%22%3A%22id1%22%7D&status=1&version=v1"
 
         @Test func `an instance registers, renews and deregisters in queries alone`() throws {
-            #expect(try post("renew", Self.key).code == -404)
             #expect(try post("register", Self.registration).code == 0)
             #expect(try post("renew", Self.key).code == 0)
             let query =
@@ -47,6 +46,7 @@ extension EndToEndTests.OneNode {
             #expect(answer.data?["infra.discovery"]?.instances["sh001"]?.isEmpty == false)
             #expect(try post("cancel", Self.key).code == 0)
             #expect(try post("cancel", Self.key).code == -404)
+            #expect(try post("renew", Self.key).code == -404)
         }
 
         @Test func `every failure is JSON in a 200`() throws {
