@@ -43,6 +43,13 @@ extension Node {
     package var overdueCount: Int { leases.significant.overdue }
     package var expectedCount: Int { leases.significant.expected }
 
+    /// The same numbers for one env, by which self-preservation decides.
+    package func leaseCounts(in env: String) -> (overdue: Int, expected: Int) {
+        let found = leases.envs.first { $0.name == env && $0.zoneCount > 0 }
+        let numbers = found?.guardState.counts.significant ?? .init()
+        return (numbers.overdue, numbers.expected)
+    }
+
     /// Drops all views, because memory is short. They can be made again.
     package mutating func dropViews() { watches.dropViews(&registry) }
 

@@ -143,8 +143,9 @@ final class LeaseChecker: Checker {
         else {
             return nil
         }
-        let overdue = own.node.overdueCount + heartbeatAges.count
-        let expected = own.node.expectedCount + heartbeatAges.count
+        let counts = own.node.leaseCounts(in: String(decoding: Names.env, as: UTF8.self))
+        let overdue = counts.overdue + heartbeatAges.count
+        let expected = counts.expected + heartbeatAges.count
         heartbeatAges = []
         if overdue <= max(1, expected * LeaseChecker.overduePercentMax / 100) { return nil }
         // Heartbeats that only wait for a thin link start no self-preservation.
