@@ -191,7 +191,7 @@ def test_a_mistake_in_the_only_scheduler_file_is_named(tmp_path):
     (tmp_path / "scheduler.json").write_text('[{"app_id": "pay"}]')
     said = subprocess.run(
         [DISCOVERY, "check-config", "discovery.toml"], capture_output=True, text=True, cwd=tmp_path)
-    assert "scheduler.json: item 1: env" in said.stdout and said.returncode == 0
+    assert "scheduler.json: cannot be read: item 1: env" in said.stderr and said.returncode == 1
 
 
 SCHEDULE = {"app_id": "web", "env": "dev", "zones": [{"src": "a", "dst": {"sh001": 1}}]}

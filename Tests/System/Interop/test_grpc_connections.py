@@ -93,7 +93,9 @@ def test_a_caller_leaves_a_node_that_refuses_its_stream(programs, tmp_path):
 def test_a_running_caller_leaves_a_node_that_refuses_its_stream(programs, tmp_path):
     for name in "12":
         (tmp_path / name).mkdir()
-    refusing, serving = f"127.0.0.1:{free_port()}", start_node(programs, tmp_path / "2", ON)
+    # Without its store, the node would withhold the list that the caller has had before.
+    stored = f'{ON}store.folder = "{tmp_path}/store"'
+    refusing, serving = f"127.0.0.1:{free_port()}", start_node(programs, tmp_path / "2", stored)
     second = programs.all[-1]
     add(serving, "a", start_server(programs, "a")[1])
     calls = start_caller(programs, f"{refusing},{serving}")
@@ -101,7 +103,7 @@ def test_a_running_caller_leaves_a_node_that_refuses_its_stream(programs, tmp_pa
     start_node(programs, tmp_path / "1", f"{ON}enableprotect = true", address=refusing)
     second.terminate()
     second.wait()
-    start_node(programs, tmp_path / "2", ON, address=serving)
+    start_node(programs, tmp_path / "2", stored, address=serving)
     add(serving, "b", start_server(programs, "b")[1])
     eventually(lambda: "b" in calls(5), seconds=30)
 

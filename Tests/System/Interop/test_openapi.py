@@ -132,14 +132,14 @@ def test_lists_in_every_form(programs, tmp_path, shape):
 
 
 def test_what_is_missing_unchanged_drained_or_critical(api):
-    for route in ["cancel", "undrain", "fetch", "poll", "balance", "renew"]:
+    for route in ["cancel", "undrain", "fetch", "poll", "balance"]:
         assert api.call(route, -404, {**KEY, "status": 1}) is None
-    # A timestamp from before its start shows the new node that it lacks instances.
-    assert api.call("poll", -500, {**KEY, "latest_timestamp": 1_000_000}) is None
+    # The heartbeat shows the new node that it lacks instances of that app.
+    assert api.call("renew", -404, {**KEY, "appid": "lost"}) is None
+    assert api.call("poll", -500, {**KEY, "appid": "lost"}) is None
     declared = {"discovery.check": "ttl=1s"}
     api.call("register", 0, {**INSTANCE, "appid": "checked", "metadata": json.dumps(declared)})
     api.call("register", 0, {**INSTANCE, "metadata": '{"discovery.lease":"permanent"}'})
-    assert api.call("renew", -404, {**KEY, "hostname": "nope"})["addrs"] is None
     latest = api.call("poll", 0, APP)["latest_timestamp"]
     for route in ["poll", "polls"]:
         api.call(route, -304, {**APP, "latest_timestamp": latest})
@@ -148,6 +148,7 @@ def test_what_is_missing_unchanged_drained_or_critical(api):
     assert api.call("search", 0, {"env": "dev", "state": ["drained"]})
     assert api.call("status", 0, {})["problems"]
     assert api.call("why", 0, KEY)["instances"][0]["permanent"]
+    assert api.call("renew", -404, {**KEY, "hostname": "nope"})["addrs"] is None
     checked = {**KEY, "appid": "checked"}
     eventually(lambda: "critical" in api.call("why", 0, checked)["instances"][0])
     assert api.call("why", 0, checked)["instances"][0]["liveness"] in ["failing", "unreachable"]

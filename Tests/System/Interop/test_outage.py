@@ -181,7 +181,9 @@ def test_a_recorded_client_gets_what_it_got_from_a_node(site, api, client):
             target = re.sub(r"(index|hash)=[^&]*", "index=0", target)
             requests[method, target, str(body)] = (method, target, body, headers)
     site.start_agent()
-    worked = [each for each in requests.values() if send(site.agent, *each).status < 300]
+    # Reads go first. After a heartbeat of an unknown instance, a new node withholds lists.
+    ordered = sorted(requests.values(), key=lambda each: each[0] != "GET")
+    worked = [each for each in ordered if send(site.agent, *each).status < 300]
     site.down()
     assert worked and not [each[:2] for each in worked if send(site.agent, *each).status >= 500]
 
