@@ -78,6 +78,17 @@ import Testing
         #expect(holdsOld == [true, true])
     }
 
+    @Test func `a service that reports to a short TTL is left to that check`() {
+        rig.register(
+            Self.old.host, "ttl=5m",
+            more: [(ExternalIDs.idsKey, Self.old.app), (ExternalIDs.hostsKey, Self.old.host)],
+            app: Self.old.app)
+        rig.run(seconds: 61)
+        register(Self.moved)
+        register(Self.taker)
+        #expect(holdsOld == [true, true])
+    }
+
     @Test mutating func `where teams are kept apart, no app removes the service of another`() {
         rig = CheckRig { $0.isolatesApps = true }
         register(Self.old)

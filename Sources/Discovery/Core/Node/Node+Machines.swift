@@ -46,7 +46,8 @@ extension Node {
         guard content.hasReservedKey, !settings.isolatesApps, let slot = registry.find(key) else {
             return
         }
-        for moved in registry.movedServices(shownBy: slot) {
+        for moved in registry.movedServices(shownBy: slot)
+        where checks.entries.entry(of: moved)?.hasShortTTL != true {
             step.log(.removed(registry[moved].key))
             deregister(moved, because: "it has moved, and another app has its address", in: &step)
         }
