@@ -34,9 +34,8 @@ package struct InstanceFacts {
 
     /// Whether the text is an IP address or could be a host name, and so fits into a URL.
     package static func isHost(_ text: String) -> Bool {
-        if text.contains(":") { return !text.contains("%") && IPAddress(text) != nil }
-        return (1...253).contains(text.utf8.count)
-            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) }
+        if text.utf8.span.has(":") { return !text.contains("%") && IPAddress(text) != nil }
+        return (1...253).contains(text.utf8.count) && text.isASCIIName(allowing: ".-_")
     }
 
     package init(_ instance: Instance) {
@@ -78,5 +77,15 @@ extension InstanceContent {
 extension InstanceContent.Entry {
     package init(_ key: String, _ value: String) {
         self.init(key: Array(key.utf8), value: Array(value.utf8))
+    }
+}
+
+extension String {
+    /// Whether the text has nothing but letters and digits of ASCII, and these marks.
+    package func isASCIIName(allowing marks: String) -> Bool {
+        utf8.allSatisfy {
+            (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0 | 0x20)
+                || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) || marks.utf8.contains($0)
+        }
     }
 }

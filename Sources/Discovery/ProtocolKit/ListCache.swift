@@ -78,8 +78,10 @@ package final class ListCache: Sendable {
     private let table = Mutex(Table())
     private let encodings = Atomic(0)
     private let memory: MemoryBudget
+    /// What the lists of all forms are made from.
+    package let parts: PartCache
 
-    package init(in memory: MemoryBudget) { self.memory = memory }
+    package init(in memory: MemoryBudget) { (self.memory, parts) = (memory, PartCache(in: memory)) }
 
     package var count: Int { table.withLock { $0.entries.count } }
 
@@ -161,19 +163,22 @@ package final class ListCache: Sendable {
                 return table.put(entry.idleSeconds > Self.idleSecondsMax ? nil : entry, for: key)
             }
         }
+        parts.sweep()
         trim(sparing: nil, freeing: nil)
     }
 
     /// Evicts lists while memory is tight. Those larger than `sizeMax` are left to the next sweep,
     /// because others wait for the calling thread.
     func relieve(freeing sizeMax: Int?) {
+        if memory.isTight, parts.byteCount <= sizeMax ?? .max { parts.removeAll() }
         while memory.isTight, evict(sparing: nil, sizeMax, if: { _ in true }) {}
     }
 
-    /// All lists together may take half of the budget.
+    /// All lists and parts together may take half of the budget.
     private func trim(sparing slot: AnyObject?, freeing sizeMax: Int?) {
-        let isOver = { [memory] (table: Table) in
-            table.entries.count > Self.listsMax || table.byteCount > memory.bytesMax / 2
+        let isOver = { [memory, parts] (table: Table) in
+            table.entries.count > Self.listsMax
+                || table.byteCount + parts.byteCount > memory.bytesMax / 2
         }
         while evict(sparing: slot, sizeMax, if: isOver) {}
         relieve(freeing: sizeMax)

@@ -52,7 +52,7 @@ extension ResponseBody {
             let head = try write(&list, &self)
             return (head, sharedCount)
         }
-        isDeferred = head == nil
+        if head == nil { isDeferred = true }
         return head ?? ResponseHead(status: 503, contentType: ResponseHead.text)
     }
 }
@@ -64,6 +64,8 @@ package struct ListMemory {
     let cache: ListCache?
     /// As in `ListCache.relieve`.
     let freedSizeMax: Int?
+
+    package var parts: PartCache { cache?.parts ?? .none }
 
     /// Other lists make room if they have to.
     func share(_ bytes: [UInt8]) throws(MemoryShortage) -> SharedBody {

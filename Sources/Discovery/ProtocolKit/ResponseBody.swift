@@ -40,10 +40,10 @@ package struct ResponseBody {
     private var pieces: [SharedBody] = []
     private var allowance: Allowance
     private let memory: MemoryBudget
-    let lists: ListCache?
+    package var lists: ListCache?
     let changedBytesMax: Int?
     /// Whether the body is to be dropped, because a list would have passed `changedBytesMax`.
-    package internal(set) var isDeferred = false
+    package var isDeferred = false
 
     /// `lists`: nil makes each list from nothing. `changedBytesMax`: the most memory of instances
     /// that a list may take in; with nil it also waits for a thread that has the list.
@@ -82,7 +82,23 @@ package struct ResponseBody {
         pieces.append(cache?.insert(encoded, for: fragment) ?? encoded)
     }
 
+    /// Ends the piece before it grows large, so that a long list is given up as soon as memory runs
+    /// out.
+    package mutating func append(item: [UInt8]) throws(MemoryShortage) {
+        bytes += item
+        if bytes.count < Self.smallBytesMax / 2 { return }
+        try checkMemory(for: bytes.count)
+        endPiece()
+    }
+
     // MARK: For lists
+
+    package var parts: PartCache { lists?.parts ?? .none }
+
+    /// Whether encoding these instances takes more than the gateway allows here; see `respond`.
+    package func isTooMuch(_ instances: [Instance]) -> Bool {
+        changedBytesMax.map { instances.reduce(0) { $0 + $1.byteCount } > $0 } ?? false
+    }
 
     var listMemory: ListMemory {
         ListMemory(

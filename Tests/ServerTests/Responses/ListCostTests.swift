@@ -1,3 +1,4 @@
+import DiscoveryFilter
 import DiscoveryHTTP
 import DiscoveryProtocolKit
 import DiscoveryWire
@@ -84,6 +85,56 @@ import Testing
                 #expect(try Gunzip(rig.read(reader, gzip: true).body.bytes).bytes == plain.bytes)
             }
         }
+    }
+
+    @Test func `a change makes the parts of one instance, and a new filter makes none`() throws {
+        let rig = try makeRig(50)
+        func made(by reader: CatalogRig.Reader) throws -> Int {
+            let before = rig.lists.parts.makingCount
+            #expect(try rig.read(reader).body.text.contains("h7"))
+            return rig.lists.parts.makingCount - before
+        }
+        func service(without port: Int) throws -> CatalogRig.Reader {
+            let filter = try Filter("Service.Port != \(port)", for: Selectors.health)
+            return rig.consul(.health, filter: filter) { $0.name = "big" }
+        }
+        let readers = [try service(without: 1), rig.eureka(.vip("big", isSecure: false))]
+        #expect(try readers.map(made) == [150, 50])
+        try rig.register(sample(3, value: 1))
+        #expect(try readers.map(made) == [3, 1])
+        #expect(try made(by: service(without: 2)) == 0)
+    }
+
+    @Test func `parts count as memory, and go with their instances`() throws {
+        let rig = try makeRig(50)
+        _ = try rig.read(rig.consul(.health) { $0.name = "big" })
+        rig.node.dropViews()
+        let full = rig.memory.bytes
+        for _ in 0..<10 { rig.sweep() }
+        #expect(full > 50_000 && rig.memory.bytes == full)
+        for number in 0..<25 { try rig.register(sample(number, value: 1)) }
+        for _ in 0..<10 { rig.sweep() }
+        #expect((full * 2 / 5...full * 3 / 5).contains(rig.memory.bytes))
+        for _ in 0..<ListCache.idleSecondsMax { rig.sweep() }
+        #expect(rig.memory.bytes == 0)
+    }
+
+    @Test func `parts take a quarter of the memory at most`() throws {
+        let rig = try makeRig(300, bytesMax: 2_000_000)
+        let reader = rig.consul(.health) { $0.name = "big" }
+        #expect(try rig.read(reader).body.bytes == rig.readFromNothing(reader).body.bytes)
+        rig.node.dropViews()
+        #expect((450_000...505_000).contains(rig.memory.bytes))
+    }
+
+    @Test func `a large VIP is left to another queue`() throws {
+        let rig = try makeRig(300)
+        _ = try rig.read(rig.eureka(.vip("other", isSecure: false)))
+        let reader = rig.eureka(.vip("big", isSecure: false))
+        let response = try Responder.encode(
+            rig.outcome(reader.scope), with: reader.encoder, gzip: false, in: rig.memory,
+            changedBytesMax: 10_000)
+        #expect(response == nil)
     }
 
     @Test func `a change that a list does not show keeps its index`() throws {

@@ -42,7 +42,18 @@ import Testing
                 .state, filter: try Filter(#""t1" not in ServiceTags"#, for: Selectors.check)),
             rig.consul(.services, filter: try Filter("ServicePort != 81", for: Selectors.catalog)),
         ]
-        return main + others + agent + main.flatMap { ["red", "blue"].map($0.seeing(only:)) }
+        let passing = try Filter(#"Status == "passing""#, for: Selectors.check)
+        let ofService = [
+            rig.consul(.health) { $0.name = "red.a" }, rig.consul(.catalog) { $0.name = "red.a" },
+            rig.consul(.health, isOnlyZone: true) { ($0.name, $0.state) = ("red.a", "passing") },
+            rig.consul(.health, filter: try Filter("Service.Port != 81", for: Selectors.health)) {
+                ($0.name, $0.tags) = ("red.a", ["t1"])
+            },
+            rig.consul(.checks, filter: passing) { $0.name = "red.a" },
+            rig.consul(.nodeList) { $0.name = "10.0.0.1" },
+        ]
+        return main + others + ofService + agent
+            + main.flatMap { ["red", "blue"].map($0.seeing(only:)) }
     }
 
     private func change(using random: inout SplitMix64) throws {

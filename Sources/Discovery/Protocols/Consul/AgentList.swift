@@ -32,10 +32,9 @@ enum AgentList: ResponseEncoder {
             return write(instances, views.first?.latest ?? 0, to: &body)
         case (.catalog(let view), .services(let scope, _)),
             (.catalog(let view), .checks(let scope, _)):
-            return try body.respond(
-                from: InstanceIndex<MachineNames>.self, MachineNames(), of: view
-            ) { index, body in
-                write(index.instances(named: scope.node.address), view.latest, to: &body)
+            return try body.respond(from: MachineIndex.self, MachineNames(), of: view) {
+                index, body in
+                write(index.instances.instances(named: scope.node.address), view.latest, to: &body)
             }
         default: return StatusEncoder().encode(outcome, into: &body)
         }
@@ -44,21 +43,29 @@ enum AgentList: ResponseEncoder {
     private func write(_ instances: [Instance], _ latest: Int64, to body: inout ResponseBody)
         -> ResponseHead
     {
+        let parts = body.parts
+        func entry(_ instance: Instance) -> ConsulEntry? {
+            ConsulInstance.of(instance, in: parts).entry
+        }
+        func health(_ instances: [Instance], _ scope: Scope) -> [ServiceHealth] {
+            instances.compactMap { each in entry(each).map { ServiceHealth(each, $0, scope) } }
+        }
         switch self {
         case .service(let key):
-            return Self.write(service: instances.first { $0.key == key }, latest, to: &body)
+            let service = instances.first { $0.key == key }.flatMap(entry)?.service
+            return Self.write(service: service, latest, to: &body)
         case .services(let scope, let filter):
-            let services = scope.own(among: instances).compactMap { ConsulEntry($0)?.service }
+            let services = scope.own(among: instances).compactMap { entry($0)?.service }
             return Self.write(map: services.map { ($0.id, $0.agentValue) }, filter, to: &body)
         case .checks(let scope, let filter):
-            let checks = scope.own(among: instances).flatMap { Self.checks($0, scope) }
+            let checks = scope.own(among: instances).flatMap { Self.checks($0, entry($0), scope) }
             return Self.write(map: checks, filter, to: &body)
         case .health(let key, let scope, let isText):
-            let all = instances.filter { $0.key == key }.compactMap { ServiceHealth($0, scope) }
+            let all = health(instances.filter { $0.key == key }, scope)
             return ServiceHealth.write(
                 all, all.first?.value ?? ServiceHealth.unknown, isText, &body)
         case .healthOfName(let scope, let isText):
-            let all = scope.own(among: instances).compactMap { ServiceHealth($0, scope) }
+            let all = health(scope.own(among: instances), scope)
             return ServiceHealth.write(all, .list(all.map(\.value)), isText, &body)
         }
     }
@@ -72,18 +79,21 @@ enum AgentList: ResponseEncoder {
             ?? ResponseHead(status: 200, contentType: ConsulList.contentType)
     }
 
-    private static func checks(_ instance: Instance, _ scope: Scope) -> [(String, ConsulValue)] {
-        let entry = ConsulEntry(instance)
+    private static func checks(_ instance: Instance, _ entry: ConsulEntry?, _ scope: Scope)
+        -> [(String, ConsulValue)]
+    {
         let isOwnRecord = instance.key.isOfMachine && ConsulNode(of: instance)?.isExternal != true
         return (isOwnRecord ? ListedCheck.all(ofRecord: instance) : entry?.checks ?? []).map {
             ($0.id, $0.value(on: scope.node.name, of: entry?.service))
         }
     }
 
-    private static func write(service: Instance?, _ latest: Int64, to body: inout ResponseBody)
+    private static func write(
+        service: ConsulEntry.Service?, _ latest: Int64, to body: inout ResponseBody
+    )
         -> ResponseHead
     {
-        guard let value = service.flatMap({ ConsulEntry($0) })?.service.agentValue else {
+        guard let value = service?.agentValue else {
             return StatusEncoder().encode(.notFound(), into: &body)
         }
         let hash = String(value.digest, radix: 16)
@@ -106,8 +116,7 @@ struct ServiceHealth {
     private let status: Status
     fileprivate let value: ConsulValue
 
-    fileprivate init?(_ instance: Instance, _ scope: AgentList.Scope) {
-        guard let entry = ConsulEntry(instance) else { return nil }
+    fileprivate init(_ instance: Instance, _ entry: ConsulEntry, _ scope: AgentList.Scope) {
         let checks = entry.checks + entry.machineChecks
         let worst = checks.map(\.state).max() ?? .passing
         // A drain takes the service out too, and has no check.

@@ -153,11 +153,6 @@ extension ConsulEntry {
         node.otherAddress = facts.addresses.all.first(where: \.isIP)?.host
     }
 
-    /// With the weight that its client has sent.
-    init?(_ instance: Instance) {
-        self.init(instance, InstanceFacts(instance), weight: instance.sentWeight)
-    }
-
     // MARK: Forms
 
     var checkValues: [ConsulValue] { checks.map { $0.value(on: node.name, of: service) } }

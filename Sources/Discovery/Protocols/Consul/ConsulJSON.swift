@@ -36,6 +36,17 @@ extension ConsulValue {
         return bytes
     }
 
+    /// Roughly the memory of the tree.
+    var byteCount: Int {
+        switch self {
+        case .text(let text): 64 + text.utf8.count
+        case .list(let items): items.reduce(96) { $0 + $1.byteCount }
+        case .map(let members), .record(let members):
+            members.reduce(128) { $0 + 48 + $1.value.byteCount }
+        case .integer, .boolean, .null: 32
+        }
+    }
+
     var digest: UInt64 {
         let bytes = bytes
         return ByteHash.common.wide(bytes.span)
@@ -75,22 +86,5 @@ extension ResponseBody {
         let start = bytes.count
         value.append(to: &bytes)
         return ByteHash.common.wide(bytes.span.extracting(start...))
-    }
-
-    /// Writes item by item, so a long list is given up as soon as memory runs out. Returns the
-    /// digest of the list.
-    mutating func append(
-        list items: ((ConsulValue) throws(MemoryShortage) -> Void) throws(MemoryShortage) -> Void
-    ) throws(MemoryShortage) -> UInt64 {
-        var (digest, separator) = (UInt64(0), "")
-        bytes.append("[")
-        try items { item throws(MemoryShortage) in
-            bytes.append(exchange(&separator, with: ","))
-            digest = ByteHash.join(digest, append(item))
-            if bytes.count < Self.smallBytesMax / 2 { return }
-            try stream { out, spill throws(MemoryShortage) in try spill(&out) }
-        }
-        bytes.append("]")
-        return digest
     }
 }

@@ -3,11 +3,15 @@ internal import DiscoveryWire
 /// The keys that Consul knows in a body. Others are ignored, because newer clients have more, and
 /// logged, because most are misspelt.
 struct ConsulKeys {
-    private let plain: [String]
-    private var nested: [String: ConsulKeys] = [:]
+    private let names: [String]
+    private let nested: [String: ConsulKeys]
+    /// The names by `ConsulObject.folded`.
+    private let known: [String: String]
 
-    private init(_ names: String, _ nested: [String: ConsulKeys] = [:]) {
-        (plain, self.nested) = (names.split(separator: " ").map(String.init), nested)
+    private init(_ plain: String, _ nested: [String: ConsulKeys] = [:]) {
+        names = plain.split(separator: " ").map(String.init) + nested.keys
+        self.nested = nested
+        known = Dictionary(names.map { (ConsulObject.folded($0), $0) }) { $1 }
     }
 
     private static let tenancy = "Namespace Partition PeerName Token CreateIndex ModifyIndex"
@@ -44,8 +48,6 @@ struct ConsulKeys {
         if let items = tree.itemsIfAny {
             return items.enumerated().flatMap { unknown(in: $1, at: "\(path)[\($0)]") }
         }
-        let names = plain + nested.keys
-        let known = Dictionary(names.map { (ConsulObject.folded($0), $0) }) { $1 }
         var found: [String] = []
         for member in tree.members where found.count < 4 {
             let prefix = path.isEmpty ? "" : path + "."

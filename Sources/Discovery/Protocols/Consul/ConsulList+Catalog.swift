@@ -26,12 +26,14 @@ extension ConsulList {
             return try respond(from: MachineList.self, view, to: &body)
         }
         let names = MachineNames(zone: isOnlyZone ? zone : nil)
-        return try body.respond(from: InstanceIndex<MachineNames>.self, names, of: view) {
-            index, body in
-            if let head = refuseUnknownZone(instanceCount: index.count, to: &body) { return head }
-            let sieve = Sieve(filter, instanceCount: index.count)
-            let summary = writeNode(isForPeer ? InstanceIndex(names) : index, sieve, to: &body)
-            return sieve.refusal(replacing: &body) ?? head(summary, view.latest, view.audience)
+        return try body.respond(from: MachineIndex.self, names, of: view) { index, body in
+            let count = index.instances.count
+            if let head = refuseUnknownZone(instanceCount: count, to: &body) { return head }
+            guard let machine = index.body(for: self, in: body.parts) else {
+                return Sieve.refuse(replacing: &body)
+            }
+            body.bytes += machine.bytes
+            return head(machine.summary, view.latest, view.audience)
         }
     }
 

@@ -21,16 +21,63 @@ struct MachineNames: InstanceNaming {
     }
 }
 
+/// The response about one machine.
+struct MachineBody {
+    let bytes: [UInt8]
+    let summary: ConsulList.Summary
+    /// The response follows from the instances with these names.
+    let names: [String]
+}
+
+/// The instances by machine. Every change in the env wakes the watchers of all machines, so each
+/// response is kept until an instance of its own machine changes.
+struct MachineIndex: MaterializedList {
+    private static let bodyBytesMax = 64 << 20
+
+    private let form: MachineNames
+    private(set) var instances: InstanceIndex<MachineNames>
+    private var bodies: [ConsulList: MachineBody] = [:]
+    private var bodyBytes = 0
+
+    init(_ form: MachineNames) { (self.form, instances) = (form, InstanceIndex(form)) }
+
+    var byteCount: Int { instances.byteCount + bodyBytes }
+
+    mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory) {
+        instances.apply(diff, leadingTo: view, in: memory)
+        if bodies.isEmpty || diff.apps.isEmpty { return }
+        let changed = diff.changes.flatMap { [$0.old, $0.new] }.compactMap(\.self)
+        let names = Set(changed.flatMap { form.names(of: $0) ?? [] })
+        for (list, body) in bodies.filter({ !names.isDisjoint(with: $1.names) }) {
+            bodies[list] = nil
+            bodyBytes -= Self.byteCount(of: body, for: list)
+        }
+    }
+
+    mutating func body(for list: ConsulList, in parts: PartCache) -> MachineBody? {
+        if let known = bodies[list] { return known }
+        let index = list.isForPeer ? InstanceIndex(form) : instances
+        guard let body = list.writeNode(index, in: parts) else { return nil }
+        if bodyBytes > Self.bodyBytesMax { (bodies, bodyBytes) = ([:], 0) }
+        bodies[list] = body
+        bodyBytes += Self.byteCount(of: body, for: list)
+        return body
+    }
+
+    private static func byteCount(of body: MachineBody, for list: ConsulList) -> Int {
+        body.bytes.capacity + list.byteCount + 1_000
+    }
+}
+
 /// The lists that are about one of Consul's nodes.
 extension ConsulList {
-    /// One node, with its services or with all its checks.
-    func writeNode(
-        _ index: InstanceIndex<MachineNames>, _ sieve: Sieve, to body: inout ResponseBody
-    ) -> Summary {
-        let (row, entries) = machine(in: index)
+    /// One node, with its services or with all its checks. Nil if the filter takes too much work.
+    func writeNode(_ index: InstanceIndex<MachineNames>, in parts: PartCache) -> MachineBody? {
+        let sieve = Sieve(filter, instanceCount: index.count)
+        let (host, row, entries) = machine(in: index, parts)
         let services = entries.filter { sieve.admits($0.service.value) }.map(\.service)
         let node = row.map { $0.node.value(in: $0.zone) }
-        let out: [UInt8]
+        var out: [UInt8] = []
         switch kind {
         case .nodeMap:
             let byID = Dictionary(services.map { ($0.id, $0.value) }) { $1 }
@@ -49,16 +96,15 @@ extension ConsulList {
             let checks = Array(lists.filter { !$0.isEmpty }.joined(separator: ",".utf8))
             out = [UInt8(ascii: "[")] + checks + [UInt8(ascii: "]")]
         }
-        let start = body.bytes.count
-        body.bytes += out
-        let digest = ByteHash.common.wide(body.bytes.span.extracting(start...))
-        return Summary(digest: digest, isBlank: entries.isEmpty)
+        if sieve.isOverworked { return nil }
+        let summary = Summary(digest: ByteHash.common.wide(out.span), isBlank: entries.isEmpty)
+        return MachineBody(bytes: out, summary: summary, names: [name, host])
     }
 
     /// A machine has what it has registered, and what is at its address. Of machines with one name,
     /// that in the node's zone is meant.
-    private func machine(in index: InstanceIndex<MachineNames>) -> (
-        MachineTable.Row?, [ConsulEntry]
+    private func machine(in index: InstanceIndex<MachineNames>, _ parts: PartCache) -> (
+        host: String, MachineTable.Row?, [ConsulEntry]
     ) {
         let named = index.instances(named: name).filter {
             !$0.isFromConsul && $0.key.packed[$0.key.hostname.range].elementsEqual(name.utf8)
@@ -75,15 +121,15 @@ extension ConsulList {
         let zoneName = String(decoding: zone, as: UTF8.self)
         var (table, entries) = (MachineTable(), [ConsulEntry]())
         for instance in all where instance.zone == zone {
-            guard let (part, entry) = part(of: instance) else { continue }
+            guard let (part, decoded) = part(of: instance, in: parts) else { continue }
             table.add(part)
-            if let entry { entries.append(entry) }
+            if let entry = decoded?.entry { entries.append(entry) }
         }
         if let agent { table.add(MachineTable.Part(agent: agent, in: zoneName)) }
         let rows = table.rows
         let own = rows.first { $0.node.name == name } ?? rows.first { $0.node.address == host }
-        if own != nil || entries.isEmpty { return (own, entries) }
+        if own != nil || entries.isEmpty { return (host, own, entries) }
         table.add(MachineTable.Part(agent: ConsulNode(name: name, address: host), in: zoneName))
-        return (table.rows.first { $0.node.name == name }, entries)
+        return (host, table.rows.first { $0.node.name == name }, entries)
     }
 }

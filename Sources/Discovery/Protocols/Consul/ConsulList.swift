@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
+internal import DiscoveryWire
 
 /// Chooses the instances of a view that a Consul client asks for, and writes them.
 struct ConsulList: ResponseEncoder, ListForm {
@@ -70,7 +71,7 @@ struct ConsulList: ResponseEncoder, ListForm {
     private func encode(_ view: AppView, _ audience: Int, into body: inout ResponseBody)
         throws(MemoryShortage) -> ResponseHead
     {
-        let instances = chosen(from: view)
+        let instances = chosen(from: view, body.parts)
         if let head = refuseUnknownZone(instanceCount: instances.count, to: &body) { return head }
         let sieve = Sieve(filter, instanceCount: instances.count)
         let summary = kind == .keys ? Summary() : try writeService(instances, sieve, to: &body)
@@ -97,11 +98,13 @@ struct ConsulList: ResponseEncoder, ListForm {
     }
 
     /// Critical instances are listed with the zones in use, as Consul lists them with its own.
-    private func chosen(from view: AppView) -> [(Instance, Int64)] {
+    private func chosen(from view: AppView, _ parts: PartCache) -> [(Instance, Int64)] {
         let all = view.zones.flatMap(\.rows).map(\.instance)
         if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.reducedWeight) } }
-        let used = view.balanced(for: zone, isReduced: true) { $0.hasEntry(InstanceFacts($0)) }.rows
-        let zones = Set(used.map(\.instance.zone) + [zone])
+        let used = view.balanced(for: zone, isReduced: true) {
+            $0.isFromConsul || ConsulInstance.of($0, in: parts).entry != nil
+        }.rows
+        let zones = Set(used.lazy.map(\.instance.zone)).union([zone])
         return used.map { ($0.instance, $0.weight) }
             + all.filter { $0.status != .up && zones.contains($0.zone) }.map {
                 ($0, $0.reducedWeight)
@@ -122,58 +125,46 @@ struct ConsulList: ResponseEncoder, ListForm {
         let isMixed =
             instances.contains { !$0.0.isFromConsul }
             && instances.contains { $0.0.shown.value(for: "weight") != nil }
-        let entries = instances.compactMap { instance, weight in
-            var entry = entry(instance, weight: weight / divisor)
-            // Spring and kratos read the weight from `Meta`.
-            if kind == .health, isSteered || isMixed {
-                entry?.service.meta["weight"] = "\(weight)"
-                entry?.service.hasMeta = true
-            }
-            return entry
+        let (parts, showsWeight) = (body.parts, kind == .health && (isSteered || isMixed))
+        let rows = instances.compactMap { instance, weight in
+            listed(instance, in: parts).map { (instance: instance, decoded: $0, weight: weight) }
         }
-        .filter { admits($0.node) && (state == nil || $0.isPassing) }
-        .filter { !isForConnect || $0.service.isConnectNative }
-        .sorted {
-            ($0.node.name, $0.service.id, $0.zone) < ($1.node.name, $1.service.id, $1.zone)
-        }
+        .filter { admits(service: $0.decoded) }
+        .sorted { $0.decoded.precedes($1.decoded) }
         var summary = Summary()
-        let digest = try body.append { add throws(MemoryShortage) in
-            for entry in entries {
-                let values =
-                    kind == .checks
-                    ? entry.checkValues : [kind == .health ? entry.healthValue : entry.catalogValue]
-                for value in values where sieve.admits(value) {
-                    summary.isBlank = false
-                    try add(value)
-                }
+        body.bytes.append("[")
+        for (instance, decoded, weight) in rows {
+            let item = ServiceItem(
+                kind: kind, weight: weight / divisor, metaWeight: showsWeight ? weight : nil)
+            let admitted = filter.map { _ in
+                item.values(of: instance, decoded, in: parts).all.map { sieve.admits($0) }
+            }
+            if admitted?.contains(true) == false { continue }
+            for (index, each) in item.bytes(of: instance, decoded, in: parts).all.enumerated()
+            where admitted?[index] ?? true {
+                if !exchange(&summary.isBlank, with: false) { body.bytes.append(",") }
+                summary.digest = ByteHash.join(summary.digest, each.digest)
+                try body.append(item: each.bytes)
             }
         }
-        summary.digest = digest
+        body.bytes.append("]")
         return summary
     }
 
-    /// `weight`: nil for the one that the client has sent.
-    func entry(_ instance: Instance, weight: Int64? = nil) -> ConsulEntry? {
-        let facts = InstanceFacts(instance)
-        guard isListed(instance, facts) else { return nil }
-        return ConsulEntry(instance, facts, weight: weight ?? instance.sentWeight)
+    /// Nil if no list has the instance, or if it lacks a tag of the query.
+    func listed(_ instance: Instance, in parts: PartCache) -> ConsulInstance? {
+        let decoded = ConsulInstance.of(instance, in: parts)
+        guard decoded.isListed, !isForPeer else { return nil }
+        return tags.allSatisfy(decoded.lowercaseTags.contains) ? decoded : nil
+    }
+
+    func admits(service decoded: ConsulInstance) -> Bool {
+        (state == nil || decoded.isPassing)
+            && (!isForConnect || decoded.entry?.service.isConnectNative == true)
+            && (nodeMeta.isEmpty || decoded.entry.map { admits($0.node) } == true)
     }
 
     func admits(_ node: ConsulNode) -> Bool { nodeMeta.allSatisfy { node.meta?[$0[0]] == $0[1] } }
-
-    /// Instances that an operator keeps out never are, and waiting ones only where Consul's own
-    /// state makes them wait: some clients call critical instances.
-    func isListed(_ instance: Instance, _ facts: InstanceFacts) -> Bool {
-        let isShown = instance.availability.causes.allSatisfy { cause in
-            switch cause {
-            case .client: ConsulChecks(of: instance).status == .waiting
-            case .maintenance, .crash, .check, .machine: true
-            case .drain, .evacuation, .split, .override, .superseded: false
-            }
-        }
-        guard isShown, !isForPeer, instance.hasEntry(facts) else { return false }
-        return hasTags(facts)
-    }
 
     func hasTags(_ facts: InstanceFacts) -> Bool {
         tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -24,7 +25,10 @@ struct ConsulObject {
         (members, self.path) = (Dictionary(pairs) { $1 }, path)
     }
 
-    static func folded(_ key: String) -> String { key.lowercased().filter { $0 != "_" } }
+    static func folded(_ key: String) -> String {
+        let lower = key.lowercased()
+        return lower.utf8.contains(UInt8(ascii: "_")) ? lower.filter { $0 != "_" } : lower
+    }
 
     func path(of key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
@@ -135,11 +139,9 @@ struct ConsulObject {
     func meta(_ key: String) throws(Rejection) -> [String: String] {
         var meta: [String: String] = [:]
         for member in try map(key) {
-            let place = "\(path(of: key)) at \"\(Message.quote(member.name))\""
-            let isKey = member.name.allSatisfy {
-                $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-")
-            }
-            guard meta.count < 64, isKey, (1...128).contains(member.name.count) else {
+            var place: String { "\(path(of: key)) at \"\(Message.quote(member.name))\"" }
+            let isKey = member.name.isASCIIName(allowing: "_-")
+            guard meta.count < 64, isKey, (1...128).contains(member.name.utf8.count) else {
                 throw Rejection(
                     "Invalid \(place): it may have 64 keys, each of at most 128 letters, "
                         + "digits, _ and -"

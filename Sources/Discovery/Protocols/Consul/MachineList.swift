@@ -39,25 +39,25 @@ struct MachineList: ConsulCatalogList {
         throws(MemoryShortage)
     {
         let changes = diff.changes.filter { form.isInZone($0.key) }
-        var changed = removeParts(of: changes)
+        var changed = removeParts(of: changes, memory.parts)
         instanceCount += changes.count { $0.old == nil } - changes.count { $0.new == nil }
         let sieve = Sieve(form.filter, instanceCount: instanceCount)
         sieve.add(steps: serviceWork.total)
         for change in changes where !sieve.isOverworked {
             let key = ListedKey(change.key)
             var bytes: [UInt8] = []
-            if let (part, entry) = change.new.flatMap(form.part) {
+            if let (part, decoded) = change.new.flatMap({ form.part(of: $0, in: memory.parts) }) {
                 parts[part.name, default: []].append((key, part))
                 partBytes += part.byteCount
-                changed.append(part.name)
-                if let entry {
+                changed.insert(part.name)
+                if form.kind == .state, let entry = decoded?.entry {
                     bytes = serviceWork.measure(key, sieve) { [form] in form.item(of: entry, sieve)
                     }
                 }
             }
             try items.set(.service(key), to: bytes, in: memory)
         }
-        let names = Set(changed).sorted()
+        let names = changed.sorted()
         for name in names { machineWork.forget(name) }
         sieve.add(steps: machineWork.total)
         for name in names where !sieve.isOverworked { try update(name, sieve, in: memory) }
@@ -65,16 +65,20 @@ struct MachineList: ConsulCatalogList {
     }
 
     /// Takes out what the old instances have said. Returns the machines that they were about.
-    private mutating func removeParts(of changes: [CatalogDiff.Change]) -> [MachineTable.Name] {
+    private mutating func removeParts(of changes: [CatalogDiff.Change], _ kept: PartCache)
+        -> Set<MachineTable.Name>
+    {
         var gone: [MachineTable.Name: Set<ListedKey>] = [:]
         for change in changes {
-            guard let (part, _) = change.old.flatMap(form.part) else { continue }
+            guard let old = change.old, let (part, _) = form.part(of: old, in: kept) else {
+                continue
+            }
             gone[part.name, default: []].insert(ListedKey(change.key))
             partBytes -= part.byteCount
             serviceWork.forget(ListedKey(change.key))
         }
         for (name, keys) in gone { parts[name]?.removeAll { keys.contains($0.key) } }
-        return Array(gone.keys)
+        return Set(gone.keys)
     }
 
     private mutating func update(_ name: MachineTable.Name, _ sieve: Sieve, in memory: ListMemory)
@@ -94,11 +98,14 @@ struct MachineList: ConsulCatalogList {
 }
 
 extension ConsulList {
-    /// The entry is nil for a machine record and for a node of the registry.
-    func part(of instance: Instance) -> (MachineTable.Part, ConsulEntry?)? {
+    /// The service is nil for a machine record and for a node of the registry.
+    func part(of instance: Instance, in parts: PartCache) -> (MachineTable.Part, ConsulInstance?)? {
         if isForPeer { return nil }
         if let part = MachineTable.Part(instance) { return (part, nil) }
-        return entry(instance).map { (MachineTable.Part($0), $0) }
+        guard let decoded = listed(instance, in: parts), let entry = decoded.entry else {
+            return nil
+        }
+        return (parts.part(true, of: instance) { MachineTable.Part(entry) }, decoded)
     }
 
     /// The checks that the query asks for, with commas between them.
@@ -116,7 +123,7 @@ extension ConsulList {
     }
 
     fileprivate func item(of entry: ConsulEntry, _ sieve: Sieve) -> [UInt8] {
-        guard kind == .state, admits(entry.node) else { return [] }
+        guard admits(entry.node) else { return [] }
         return bytes(of: entry.listedChecks, on: entry.node, of: entry.service, sieve)
     }
 

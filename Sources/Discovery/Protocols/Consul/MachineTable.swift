@@ -14,7 +14,7 @@ struct MachineTable {
     }
 
     /// What one instance says of its machine.
-    struct Part {
+    struct Part: InstancePart {
         /// Whose description of the machine counts.
         fileprivate enum Claim { case none, service, description }
 
@@ -27,7 +27,6 @@ struct MachineTable {
         fileprivate var serviceDigest: UInt64 = 0
 
         var name: Name { Name(node: node.name, zone: zone) }
-        /// Roughly its memory.
         var byteCount: Int { 400 + checks.count * 300 + (node.meta?.count ?? 0) * 100 }
     }
 

@@ -65,27 +65,26 @@ struct ServiceNames: ConsulCatalogList {
         }
         let sieve = Sieve(form.filter, instanceCount: instanceCount)
         sieve.add(steps: work.total)
-        let form = form
+        let (form, parts) = (form, memory.parts)
         for app in diff.apps where !sieve.isOverworked {
             let name = Text(
                 value: String(decoding: app.key.packed[app.key.appid.range], as: UTF8.self))
             var differences: [Key.Place: Int] = [:]
             var moved: UInt64 = 0
-            func count(_ instance: Instance?, _ tags: [String]?, by difference: Int) {
-                guard let instance, let tags else { return }
-                moved ^= instance.placeDigest
+            func count(_ listed: ConsulInstance?, by difference: Int) {
+                guard let listed, let tags = listed.entry?.service.tags else { return }
+                moved ^= listed.placeDigest
                 differences[.start, default: 0] += difference
                 differences[.end, default: 0] += difference
                 for tag in tags { differences[.tag(Text(value: tag)), default: 0] += difference }
             }
             for change in app.changes where form.isInZone(change.key) {
                 // The filter has judged the old instance within its limit before.
-                let old = change.old.flatMap { form.tags(of: $0) { $0.matches($1) } }
-                count(change.old, old, by: -1)
-                let tags = work.measure(ListedKey(change.key), sieve) {
-                    change.new.flatMap { form.tags(of: $0) { sieve.admits($1) } }
+                count(form.named(change.old, in: parts) { $0.matches($1) }, by: -1)
+                let new = work.measure(ListedKey(change.key), sieve) {
+                    form.named(change.new, in: parts) { sieve.admits($1) }
                 }
-                count(change.new, tags, by: 1)
+                count(new, by: 1)
             }
             places ^= moved
             for (place, difference) in differences.sorted(by: { $0.key < $1.key }) {
@@ -114,16 +113,15 @@ struct ServiceNames: ConsulCatalogList {
 
 extension ConsulList {
     /// Nil if the query leaves the instance out.
-    fileprivate func tags(of instance: Instance, matches: (Filter, ConsulValue) -> Bool)
-        -> [String]?
-    {
-        if instance.key.isOfNode { return nil }
-        let facts = InstanceFacts(instance)
-        guard isListed(instance, facts) else { return nil }
-        if filter == nil, nodeMeta.isEmpty { return facts.tags }
-        guard let entry = ConsulEntry(instance, facts, weight: instance.sentWeight),
-            admits(entry.node), filter.map({ matches($0, entry.catalogValue) }) ?? true
+    fileprivate func named(
+        _ instance: Instance?, in parts: PartCache, matches: (Filter, ConsulValue) -> Bool
+    ) -> ConsulInstance? {
+        guard let instance, !instance.key.isOfNode, let decoded = listed(instance, in: parts),
+            admits(service: decoded)
         else { return nil }
-        return facts.tags
+        guard let filter else { return decoded }
+        let item = ServiceItem(kind: .catalog, weight: instance.sentWeight)
+        let values = item.values(of: instance, decoded, in: parts).all
+        return values.allSatisfy { matches(filter, $0) } ? decoded : nil
     }
 }

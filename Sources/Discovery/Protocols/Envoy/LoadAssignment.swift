@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// Writes the endpoints of a caller as a `ClusterLoadAssignment` in JSON, for EDS over REST.
 struct LoadAssignment: ResponseEncoder {
@@ -15,7 +16,9 @@ struct LoadAssignment: ResponseEncoder {
 
     private static let head = ResponseHead(status: 200, contentType: "application/json")
 
-    func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
+    func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
+        -> ResponseHead
+    {
         guard case .apps(let views, _) = outcome, let view = views.first else {
             return StatusEncoder().encode(outcome, into: &body)
         }
@@ -23,67 +26,53 @@ struct LoadAssignment: ResponseEncoder {
         if known > 0, view.latest == known {
             return StatusEncoder().encode(.unchanged, into: &body)
         }
-        let groups = choice.localities(of: view).map(Group.init)
-        body.append(
-            json: DiscoveryResponse(
-                versionInfo: "\(view.latest)",
-                resources: [Resource(clusterName: name, endpoints: groups)]))
+        let type = XDS.Kind.endpoints.typeURL
+        body.bytes.append(#"{"resources":[{"@type":"\#(type)","clusterName":"#)
+        body.append(json: name)
+        body.bytes.append(#","endpoints":["#)
+        for (index, group) in choice.localities(of: view).enumerated() {
+            if index > 0 { body.bytes.append(",") }
+            try append(group, to: &body)
+        }
+        body.bytes.append(#"]}],"typeUrl":"\#(type)","versionInfo":"\#(view.latest)"}"#)
         return Self.head
     }
-}
 
-private struct DiscoveryResponse: Encodable {
-    let versionInfo: String
-    let resources: [Resource]
-    let typeUrl = XDS.Kind.endpoints.typeURL
-}
-
-private struct Resource: Encodable {
-    let type = XDS.Kind.endpoints.typeURL
-    let clusterName: String
-    let endpoints: [Group]
-
-    enum CodingKeys: String, CodingKey {
-        case type = "@type"
-        case clusterName, endpoints
-    }
-}
-
-private struct Group: Encodable {
-    struct SocketAddress: Encodable {
-        let address: String
-        let portValue: UInt16
-    }
-
-    struct Endpoint: Encodable {
-        let hostname: String
-        let address: [String: SocketAddress]
-    }
-
-    struct Member: Encodable {
-        let endpoint: Endpoint
-        let healthStatus = "HEALTHY"
-        let loadBalancingWeight: Int64
-        let metadata: [String: [String: [String: String]]]
-    }
-
-    let locality: [String: String]
-    let priority: Int
-    let loadBalancingWeight: Int64
-    let lbEndpoints: [Member]
-
-    init(_ group: Locality) {
-        locality = ["region": group.region, "zone": group.zone]
-        (priority, loadBalancingWeight) = (group.priority, group.totalWeight)
-        lbEndpoints = group.endpoints.map { each in
-            let socket = SocketAddress(address: each.host, portValue: each.port)
-            let metadata = Dictionary(each.instance.content.userMetadata) { $1 }
-            return Member(
-                endpoint: Endpoint(
-                    hostname: String(decoding: each.hostname, as: UTF8.self),
-                    address: ["socketAddress": socket]),
-                loadBalancingWeight: each.weight,
-                metadata: ["filterMetadata": [LoadAssignment.metadataNamespace: metadata]])
+    private func append(_ group: Locality, to body: inout ResponseBody) throws(MemoryShortage) {
+        body.bytes.append(#"{"lbEndpoints":["#)
+        for (index, each) in group.endpoints.enumerated() {
+            if index > 0 { body.bytes.append(",") }
+            let member = Member(
+                hostname: String(decoding: each.hostname, as: UTF8.self), host: each.host,
+                port: each.port, weight: each.weight)
+            let bytes = body.parts.part(member, of: each.instance) {
+                member.json(of: each.instance)
+            }
+            try body.append(item: bytes)
         }
+        body.bytes.append(#"],"loadBalancingWeight":\#(group.totalWeight),"locality":"#)
+        body.append(json: ["region": group.region, "zone": group.zone])
+        body.bytes.append(#","priority":\#(group.priority)}"#)
+    }
+}
+
+private struct Member: Equatable {
+    let hostname: String
+    let host: String
+    let port: UInt16
+    let weight: Int64
+
+    func json(of instance: Instance) -> [UInt8] {
+        let socket = JSONTree.record(["address": .text(host), "portValue": .count(Int(port))])
+        let metadata = Dictionary(instance.content.userMetadata) { $1 }.mapValues(JSONTree.text)
+        let filters = JSONTree.record([LoadAssignment.metadataNamespace: .record(metadata)])
+        let member = JSONTree.record([
+            "endpoint": .record([
+                "hostname": .text(hostname), "address": .record(["socketAddress": socket]),
+            ]),
+            "healthStatus": .text("HEALTHY"), "loadBalancingWeight": .integer(weight),
+            "metadata": .record(["filterMetadata": filters]),
+        ])
+        return Array(member.json.utf8)
     }
 }

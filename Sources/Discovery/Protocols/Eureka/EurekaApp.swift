@@ -59,8 +59,12 @@ struct EurekaApp {
 
     /// The apps of instances that are in the order of the catalog, sorted by name.
     static func all(of instances: [Instance]) -> [EurekaApp] {
-        Dictionary(grouping: instances) { name(of: $0.key.app) }
-            .compactMap { name, instances in name.map { EurekaApp($0, instances) } }
+        Dictionary(grouping: instances, by: \.key.app)
+            .sorted { $0.key.precedes(before: $1.key) }
+            .reduce(into: [String: [Instance]]()) { all, app in
+                if let name = name(of: app.key) { all[name, default: []] += app.value }
+            }
+            .map { EurekaApp($0, $1) }
             .sorted { $0.name < $1.name }
     }
 

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 
-/// The `applications` of a whole env: all, the delta, or those of a VIP.
+/// The `applications` of a whole env: all, or the delta.
 struct EurekaCatalog: MaterializedList {
     struct Key: Comparable {
         let name: String
@@ -25,8 +25,6 @@ struct EurekaCatalog: MaterializedList {
     var entries: EncodedList<Key>
     private var groups: [String: Group] = [:]
     private var counts: [EurekaStatus: Int] = [:]
-    /// Only for a VIP.
-    private var serving: Set<InstanceKey> = []
     /// Only for a delta: the recent changes of each app, the latest first.
     private var recent: [String: [RecentChanges.Change]] = [:]
     private var isComplete = true
@@ -39,14 +37,10 @@ struct EurekaCatalog: MaterializedList {
     var byteCount: Int {
         let changeCount = recent.values.reduce(0) { $0 + $1.count }
         return entries.byteCount + entries.count * 48 + groups.count * 400
-            + (serving.count + changeCount) * 24
+            + changeCount * 24
     }
 
-    /// Clients compare this with their own counts after a delta, and fetch everything if it
-    /// differs.
-    var hash: String {
-        counts.filter { $0.value > 0 }.map { "\($0.rawValue)_\($1)_" }.sorted().joined()
-    }
+    var hash: String { EurekaStatus.hash(of: counts) }
 
     /// An app that was not in the delta is refilled as a whole.
     func extraWork(for diff: CatalogDiff) -> Int {
@@ -68,13 +62,6 @@ struct EurekaCatalog: MaterializedList {
             if let present = app.present { spellings.append(present) }
             groups[name, default: Group()].spellings = spellings.sorted {
                 $0.key.precedes(before: $1.key)
-            }
-            guard case .vip(let vip, let isSecure) = form.kind else { continue }
-            for change in app.changes {
-                serving.remove(change.key)
-                if change.new?.serves(vip, isSecure: isSecure) == true {
-                    serving.insert(change.key)
-                }
             }
         }
         if let changes = view.changes { names.formUnion(take(changes)) }
@@ -111,9 +98,8 @@ struct EurekaCatalog: MaterializedList {
         let changes = recent[name] ?? []
         // Equal strings may differ in their bytes.
         let first = changes.last?.key.app ?? group.spellings.first?.key
-        var app = EurekaApp(
+        let app = EurekaApp(
             first.flatMap(EurekaApp.name) ?? name, group.spellings.flatMap(\.instances))
-        if case .vip = form.kind { app.instances.removeAll { !serving.contains($0.key) } }
         recount(&group, app.instances)
         let isDelta = form.kind == .delta
         let isListed = !changes.isEmpty || !(app.instances.isEmpty || (isDelta && isComplete))
@@ -171,12 +157,10 @@ struct EurekaCatalog: MaterializedList {
     }
 }
 
-extension Instance {
-    /// The search spares decoding most instances of an env. JSON escapes the characters excepted.
-    fileprivate func serves(_ vip: String, isSecure: Bool) -> Bool {
-        let text = shown.value(for: EurekaRecord.key) ?? key.packed[key.appid.range]
-        let mayServe =
-            text.contains(vip.utf8) || vip.utf8.contains { $0 < 0x20 || $0 == 0x22 || $0 == 0x5C }
-        return mayServe && EurekaInstance(self, for: .json).serves(vip: vip, isSecure: isSecure)
+extension EurekaStatus {
+    /// Clients compare this with their own counts after a delta, and fetch everything if it
+    /// differs.
+    static func hash(of counts: [EurekaStatus: Int]) -> String {
+        counts.filter { $0.value > 0 }.map { "\($0.rawValue)_\($1)_" }.sorted().joined()
     }
 }

@@ -114,6 +114,8 @@ struct EurekaField {
 
 extension String {
     fileprivate var trimmed: String {
+        let visible = UInt8(ascii: "!")...UInt8(ascii: "~")
+        if visible.contains(utf8.first ?? 0), visible.contains(utf8.last ?? 0) { return self }
         guard let last = lastIndex(where: { !$0.isWhitespace }) else { return "" }
         return String(self[...last].drop(while: \.isWhitespace))
     }

@@ -81,11 +81,6 @@ struct EurekaInstance {
         metadata.append(("weight", "\(Balancing.weightUsual)"))
     }
 
-    func serves(vip: String, isSecure: Bool) -> Bool {
-        let names = record.texts[isSecure ? "secureVipAddress" : "vipAddress"] ?? ""
-        return names.split(separator: ",").contains(vip[...])
-    }
-
     /// One item of a list of instances.
     func item(in format: EurekaFormat, action: EurekaAction = .added) -> [UInt8] {
         var out = EurekaWriter("instance", in: format)

@@ -28,6 +28,34 @@ struct EurekaList: ResponseEncoder, ListForm {
         }
     }
 
+    /// Finds an instance by each of its VIPs, and by the name of its app.
+    private struct VIPs: InstanceNaming {
+        var byteCount: Int { 0 }
+
+        static func name(ofApp app: String) -> String { "app \(app)" }
+        static func name(ofVIP vip: some StringProtocol, isSecure: Bool) -> String {
+            "\(isSecure ? "svip" : "vip") \(vip)"
+        }
+
+        func names(of instance: Instance) -> [String]? {
+            guard let app = EurekaApp.name(of: instance.key.app) else { return nil }
+            let record =
+                instance.shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
+                ?? EurekaRecord(InstanceFacts(instance), checks: [], for: .json)
+            let vips = [false, true].flatMap { isSecure in
+                let all = record.texts[isSecure ? "secureVipAddress" : "vipAddress"] ?? ""
+                return all.split(separator: ",").map { Self.name(ofVIP: $0, isSecure: isSecure) }
+            }
+            return vips + [Self.name(ofApp: app)]
+        }
+    }
+
+    /// With an instance, all that its entry in the list of an app follows from.
+    private struct Form: Equatable {
+        let format: EurekaFormat
+        let showsAllWeights: Bool
+    }
+
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
@@ -39,21 +67,71 @@ struct EurekaList: ResponseEncoder, ListForm {
                 index, body throws(MemoryShortage) in
                 try write(index.instances(named: String(decoding: id, as: UTF8.self)), to: &body)
             }
+        case (.catalog(let view), .vip(let vip, let isSecure)):
+            return try body.respond(from: InstanceIndex<VIPs>.self, VIPs(), of: view) {
+                index, body throws(MemoryShortage) in
+                try write(vip: VIPs.name(ofVIP: vip, isSecure: isSecure), index, view, to: &body)
+            }
         case (.catalog(let view), _):
             return try body.respond(from: EurekaCatalog.self, self, of: view) {
                 catalog, body throws(MemoryShortage) in
-                let frame = format.frame(
-                    "applications",
-                    ["versions__delta": "\(view.latest)", "apps__hashcode": catalog.hash],
-                    list: "application")
-                let head = try write("applications", frame, to: &body) {
+                try write(appsOf: view, hash: catalog.hash, to: &body) {
                     body throws(MemoryShortage) in try catalog.entries.append(to: &body)
                 }
-                let isEmpty = catalog.hash.isEmpty
-                return ResponseHead(
-                    head, lists: [.init(version: view.latest, isEmpty ? .empty : .filled)])
             }
         default: return StatusEncoder().encode(outcome, into: &body)
+        }
+    }
+
+    private func write(
+        appsOf view: CatalogView, hash: String, to body: inout ResponseBody,
+        content: (inout ResponseBody) throws(MemoryShortage) -> Void
+    ) throws(MemoryShortage) -> ResponseHead {
+        let frame = format.frame(
+            "applications", ["versions__delta": "\(view.latest)", "apps__hashcode": hash],
+            list: "application")
+        let head = try write("applications", frame, to: &body, content: content)
+        return ResponseHead(
+            head, lists: [.init(version: view.latest, hash.isEmpty ? .empty : .filled)])
+    }
+
+    /// The whole app decides which of its instances stands for an ID, and whether weights show.
+    private func write(
+        vip: String, _ index: InstanceIndex<VIPs>, _ view: CatalogView, to body: inout ResponseBody
+    ) throws(MemoryShortage) -> ResponseHead {
+        let serving = index.instances(named: vip)
+        let names = Set(serving.map(\.key.app)).compactMap(EurekaApp.name)
+        let all = Set(names).flatMap { index.instances(named: VIPs.name(ofApp: $0)) }
+        body.isDeferred = body.isTooMuch(all)
+        let ids = Set(serving.map(ObjectIdentifier.init))
+        var (apps, counts) = ([EurekaApp](), [EurekaStatus: Int]())
+        for var app in EurekaApp.all(of: body.isDeferred ? [] : all) {
+            app.instances.removeAll { !ids.contains(ObjectIdentifier($0)) }
+            for instance in app.instances { counts[EurekaStatus(of: instance), default: 0] += 1 }
+            if !app.instances.isEmpty { apps.append(app) }
+        }
+        return try write(appsOf: view, hash: EurekaStatus.hash(of: counts), to: &body) {
+            body throws(MemoryShortage) in
+            for (index, app) in apps.enumerated() {
+                let frame = EurekaApp.frame(of: app.name, in: format)
+                body.bytes += (index > 0 ? format.separator : []) + frame.start
+                try append(instancesOf: app, to: &body)
+                body.bytes += frame.end
+            }
+        }
+    }
+
+    private func append(instancesOf app: EurekaApp, to body: inout ResponseBody)
+        throws(MemoryShortage)
+    {
+        let form = Form(format: format, showsAllWeights: app.showsAllWeights)
+        let (parts, separator) = (body.parts, format.separator)
+        for (index, instance) in app.instances.enumerated() {
+            if index > 0 { body.bytes += separator }
+            let bytes = parts.part(form, of: instance) {
+                app.bytes(of: .present(instance, .added), in: format)
+            }
+            try body.append(item: bytes)
         }
     }
 
@@ -75,14 +153,7 @@ struct EurekaList: ResponseEncoder, ListForm {
         }
         guard let app = apps.first else { return StatusEncoder().encode(.notFound(), into: &body) }
         return try write("application", EurekaApp.frame(of: app.name, in: format), to: &body) {
-            body throws(MemoryShortage) in
-            try body.stream { out, spill throws(MemoryShortage) in
-                for (index, entry) in app.items.enumerated() {
-                    if index > 0 { out += format.separator }
-                    out += app.bytes(of: entry.item, in: format)
-                    if out.count >= ResponseBody.smallBytesMax / 2 { try spill(&out) }
-                }
-            }
+            body throws(MemoryShortage) in try append(instancesOf: app, to: &body)
         }
     }
 

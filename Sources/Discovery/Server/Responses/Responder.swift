@@ -64,6 +64,7 @@ struct Responder {
         guard spend(cost) else { return .tooLargeForTurn }
         if case .catalog = outcome { return respond(toCatalog: outcome, with: encoder) }
         body.reset(outcome.allowance(cost: cost))
+        body.lists = cache?.lists
         do throws(MemoryShortage) {
             let head = try encoder.base.encode(outcome, into: &body)
             let isToCompress = gzip && body.bytes.count >= outcome.gzipBytesMin
