@@ -44,7 +44,8 @@ private let machine = Machine(
 
 private func parse(_ text: String) {
     fuzzFilter(text)
-    _ = Template(text, apps: ["a"]).filled([:], isRaw: false)
+    let template = Template(text, apps: ["a"])
+    _ = template.text { template.filled($0, with: [], isRaw: false) }
     guard
         case .success(let file) = Result(catching: { try ConfigurationFile(path: "f", text: text) })
     else { return }

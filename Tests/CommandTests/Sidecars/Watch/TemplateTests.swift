@@ -18,8 +18,10 @@ import Testing
 
     private func filled(
         _ text: String, _ rows: [Template.Row?], isRaw: Bool = false
-    ) -> Template.Filled {
-        Template(text, apps: ["a"]).filled(["a": rows.compactMap { $0 }], isRaw: isRaw)
+    ) -> (text: String, leftOut: [String], isEmpty: Bool) {
+        let template = Template(text, apps: ["a"])
+        let filled = template.filled("a", with: rows.compactMap { $0 }, isRaw: isRaw)
+        return (template.text { _ in filled }, filled.leftOut, filled.isEmpty)
     }
 
     @Test func `words are those of the first address with the scheme`() throws {
@@ -35,6 +37,7 @@ import Testing
 
     @Test func `an IPv6 host keeps its brackets`() throws {
         #expect(try row("http://[::1]:80")?.words["host"] == "[::1]")
+        #expect(try row("http://[fe80::1%25eth0]:80") == nil)
     }
 
     @Test func `a part stands for each instance, blanks in words count nothing`() throws {
@@ -44,6 +47,12 @@ import Testing
         #expect(
             filled(text.split(separator: "\n").joined(separator: "\r\n"), rows).text
                 == "x\nh:1;\nh:2;\ny")
+    }
+
+    @Test func `an app may have several lists, also one without lines`() throws {
+        let text =
+            "{{each a}}\n{{port}}\n{{end}}\n{{each a}}\n{{end}}\n-\n{{each a}}\n{{host}}\n{{end}}"
+        #expect(filled(text, [try row("http://h:1")]).text == "1\n-\nh")
     }
 
     @Test func `what a provider chose does not write the file`() throws {
@@ -73,7 +82,7 @@ import Testing
 
     @Test func `a part that would be empty gets one row whose address refuses`() {
         let found = filled("{{each a}}\n{{scheme}}://{{host}}:{{port}} {{meta w}}\n{{end}}", [])
-        #expect(found.text == "http://127.0.0.1:1 1" && found.emptyApps == ["a"])
+        #expect(found.text == "http://127.0.0.1:1 1" && found.isEmpty)
     }
 
     @Test func `only a host name that the template writes needs a look-up`() throws {

@@ -7,7 +7,9 @@ struct AppFollower {
     struct App {
         let name: String
         /// The last list that a node has given, even an empty list. Nil before the first.
-        var data: API.App?
+        var data: API.App? { didSet { revision += 1 } }
+        /// Tells one `data` from another.
+        var revision = 0
         /// Whether the token may not read the app, so that `data` may be old.
         var isDenied = false
 

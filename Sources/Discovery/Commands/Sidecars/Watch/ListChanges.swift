@@ -9,20 +9,20 @@ struct ListChanges {
         let hostname: String
     }
 
-    /// The facts that were printed last about each instance.
-    private var told: [Key: String] = [:]
+    /// The facts that were printed last about each instance, by app.
+    private var told: [String: [Key: String]] = [:]
 
     /// The changes since the last call.
     mutating func lines(_ apps: JSONMap<API.App>) -> [String] {
         var lines: [String] = []
         for app in apps.entries {
-            let known = told.filter { $0.key.app == app.name }
+            let known = told[app.name] ?? [:]
             let present = ListChanges.instances(of: app)
             for (key, _) in known where present[key] == nil { lines.append(line("-", key, "")) }
             for (key, facts) in present where known[key] != facts {
                 lines.append(line(known[key] == nil ? "+" : "~", key, facts))
             }
-            told = told.filter { $0.key.app != app.name }.merging(present) { $1 }
+            told[app.name] = present
         }
         return lines.sorted()
     }
@@ -49,9 +49,9 @@ struct ListChanges {
 
     /// Metadata that `run` and the protocols keep for themselves. `--json` has it.
     private static func isBookkeeping(_ key: String) -> Bool {
-        ["run", "ids", "hosts", "consul", "eureka"].contains { name in
-            key == "discovery.\(name)" || key.hasPrefix("discovery.\(name).")
-        }
+        let words = key.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+        return words.count > 1 && words[0].elementsEqual("discovery".utf8)
+            && ["run", "ids", "hosts", "consul", "eureka"].contains(String(words[1]))
     }
 
     private func line(_ sign: String, _ key: Key, _ facts: String) -> String {

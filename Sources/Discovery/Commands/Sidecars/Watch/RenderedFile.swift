@@ -5,6 +5,15 @@ import Glibc
 /// A file made of a template and the instances of apps. It is replaced as a whole, and only if its
 /// text has changed. Steps that fail are tried again.
 struct RenderedFile {
+    /// An app's share of the file. It is made anew only if the app or one of its hosts changes.
+    private struct Share {
+        let revision: Int
+        /// The host names that the share would have, and those of them that are left out.
+        var hosts: (all: Set<String>, missing: Set<String>) = ([], [])
+        var filled: Template.Filled?
+        var messages: [String] = []
+    }
+
     private let source: String
     private let appIDs: [String]
     private var template: Template
@@ -18,6 +27,7 @@ struct RenderedFile {
     private let pauseMilliseconds: UInt32
     private let hostNames: HostNames
     private var apps: [AppFollower.App] = []
+    private var shares: [String: Share] = [:]
     /// Whether a step has failed, or a look-up may change the file, without news from the registry.
     private var isRetryDue = false
     /// Whether the command has to run. True at the start, because an earlier `watch` may have been
@@ -70,6 +80,7 @@ struct RenderedFile {
             message = "\(error); the template stays as it was"
         }
         CommandOutput.note(message)
+        shares = [:]
         advance(apps)
     }
 
@@ -105,17 +116,19 @@ struct RenderedFile {
         }
         if apps.isEmpty || apps.contains(where: { $0.data == nil }) { return false }
         let missing = missingHosts()
-        var rows: [String: [Template.Row]] = [:]
-        for app in apps { rows[app.name] = usableRows(of: app, without: missing) }
-        let filled = template.filled(rows, scheme: scheme, isRaw: isRaw)
-        if !filled.leftOut.isEmpty {
-            tell("\(path): instances left out: \(filled.leftOut.joined(separator: "; "))")
+        for app in apps {
+            guard var share = shares[app.name] else { continue }
+            let own = share.hosts.all.intersection(missing)
+            if share.filled == nil || share.hosts.missing != own {
+                share.hosts.missing = own
+                fill(&share, with: app)
+                shares[app.name] = share
+            }
+            for message in share.messages { tell("\(path): \(message)") }
         }
-        for app in filled.emptyApps {
-            tell("\(path): \(app) has no usable instance, so it gets \(Template.refusingHost):1")
-        }
-        if output.text == filled.text { return true }
-        guard replace(filled.text) else { return false }
+        let text = template.text { shares[$0]?.filled }
+        if output.text == text { return true }
+        guard replace(text) else { return false }
         isCommandDue = command != nil
         hasReplaced = true
         return true
@@ -123,44 +136,54 @@ struct RenderedFile {
 
     /// The host names that the file would have, and that are not known to exist.
     private mutating func missingHosts() -> Set<String> {
-        var names: Set<String> = []
-        for app in apps where !isRaw && template.writesHosts(of: app.name) {
-            for instance in app.data?.instances ?? [] {
-                let row = Template.Row(app: app.name, instance, weight: 1, scheme: scheme)
-                if let name = row?.hostName { names.insert(name) }
+        for app in apps where shares[app.name]?.revision != app.revision {
+            var share = Share(revision: app.revision)
+            if !isRaw, template.writesHosts(of: app.name) {
+                let instances = app.data?.instances ?? []
+                share.hosts.all = Set(instances.compactMap { row(of: app, $0)?.hostName })
             }
+            shares[app.name] = share
         }
+        let names = Set(shares.values.lazy.flatMap(\.hosts.all))
         isRetryDue = !names.isEmpty
         let missing = hostNames.missing(among: names, now: Clocks.monotonic)
         for name in missing { tell("\(path): \(name) does not resolve, so it is left out") }
         return missing
     }
 
-    private mutating func usableRows(of app: AppFollower.App, without missing: Set<String>)
-        -> [Template.Row]
+    private func row(of app: AppFollower.App, _ instance: API.Instance, weight: Int64 = 1)
+        -> Template.Row?
     {
-        func row(_ instance: API.Instance, _ weight: Int64) -> Template.Row? {
-            Template.Row(app: app.name, instance, weight: weight, scheme: scheme)
-        }
-        let others = CallerView.rows(app.data ?? API.App(), zone: zone).filter {
-            row($0.instance, 1) == nil
-        }
-        let usable = CallerView.rows(app.data ?? API.App(), zone: zone) {
-            row($0, 1).map { !missing.contains($0.hostName ?? "") } ?? false
+        Template.Row(app: app.name, instance, weight: weight, scheme: scheme)
+    }
+
+    private func fill(_ share: inout Share, with app: AppFollower.App) {
+        let (data, missing) = (app.data ?? API.App(), share.hosts.missing)
+        let others = CallerView.rows(data, zone: zone).filter { row(of: app, $0.instance) == nil }
+        let usable = CallerView.rows(data, zone: zone) {
+            row(of: app, $0).map { !missing.contains($0.hostName ?? "") } ?? false
         }
         let weights = CallerView.weights(usable.map(\.weight), atMost: weightMax)
-        let rows = zip(usable, weights).compactMap { row($0.instance, $1) }
+        let rows = zip(usable, weights).compactMap { row(of: app, $0.instance, weight: $1) }
+        let filled = template.filled(app.name, with: rows, scheme: scheme, isRaw: isRaw)
+        (share.filled, share.messages) = (filled, [])
         let percent = CallerView.percentMoved(from: usable.map(\.weight), to: weights)
         if percent > 1 {
-            tell("\(path): --weight-max moves \(percent) % of the requests for \(app.name)")
+            share.messages.append("--weight-max moves \(percent) % of the requests for \(app.name)")
         }
         if !others.isEmpty {
             let names = others.prefix(5).map(\.instance.key.hostname).joined(separator: ", ")
-            tell(
-                "\(path): \(others.count) of \(app.name) left out, for lack of a "
-                    + "\(scheme):// address with host and port: \(names)")
+            share.messages.append(
+                "\(others.count) of \(app.name) left out, for lack of a \(scheme):// address with "
+                    + "host and port: \(names)")
         }
-        return rows
+        if !filled.leftOut.isEmpty {
+            share.messages.append("instances left out: \(filled.leftOut.joined(separator: "; "))")
+        }
+        if filled.isEmpty {
+            share.messages.append(
+                "\(app.name) has no usable instance, so it gets \(Template.refusingHost):1")
+        }
     }
 
     private mutating func tell(_ sentence: String) {

@@ -16,9 +16,9 @@ struct Template {
             let ends = instance.addrs.filter {
                 $0.lowercased().hasPrefix("\(scheme.lowercased())://")
             }
-            guard let end = ends.lazy.compactMap(ServerAddress.init(address:)).first else {
-                return nil
-            }
+            // A scope, as in fe80::1%eth0, is the provider's own, and nginx cannot load it.
+            let callable = ends.lazy.compactMap(ServerAddress.init(address:))
+            guard let end = callable.first(where: { !$0.host.contains("%") }) else { return nil }
             metadata = Dictionary(instance.metadata.entries.map { ($0.name, $0.value) }) { $1 }
             hostName = IPAddress(end.host) == nil ? end.host : nil
             words = [
@@ -36,14 +36,50 @@ struct Template {
         }
     }
 
+    /// A line, split at its `{{word}}`s.
+    private struct Line {
+        var pieces: [(before: Substring, word: String)] = []
+        var end: Substring
+
+        init(_ text: Substring) {
+            end = text
+            while let open = end.firstRange(of: "{{"),
+                let close = end[open.upperBound...].firstRange(of: "}}")
+            {
+                let word = Template.trimmed(end[open.upperBound..<close.lowerBound])
+                pieces.append((end[..<open.lowerBound], word))
+                end = end[close.upperBound...]
+            }
+        }
+
+        var words: [String] { pieces.map(\.word) }
+
+        /// The word of a line that holds nothing else, such as `{{end}}`.
+        var onlyWord: String? {
+            pieces.count == 1 && filled { _ in "" }.allSatisfy(\.isWhitespace) ? words[0] : nil
+        }
+
+        func filled(_ value: (String) -> String) -> String {
+            var out = ""
+            for (before, word) in pieces {
+                out += before
+                out += value(word)
+            }
+            return out + end
+        }
+    }
+
     private enum Part {
         case line(String)
-        case each(app: String, lines: [String])
+        /// `index`: among the lists of the app.
+        case each(app: String, index: Int)
     }
 
     static let bytesMax = 1_048_576
 
     private var parts: [Part] = []
+    /// The lines between each `{{each APPID}}` and its `{{end}}`, by app.
+    private var lists: [String: [[Line]]] = [:]
     /// The first mistake in the template, with its line.
     private(set) var problem: String?
 
@@ -52,10 +88,10 @@ struct Template {
     ]
 
     init(_ text: String, apps: [String]) {
-        var inner: (app: String, lines: [String])?
+        var inner: (app: String, lines: [Line])?
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (index, line) in lines.enumerated() where problem == nil {
-            let word = Template.onlyWord(line)
+            let word = Line(line).onlyWord
             if let word, word.hasPrefix("each ") {
                 let app = String(word.dropFirst("each ".count))
                 if let inner {
@@ -69,7 +105,8 @@ struct Template {
                 inner = (app, [])
             } else if word == "end" {
                 if let inner {
-                    parts.append(.each(app: inner.app, lines: inner.lines))
+                    parts.append(.each(app: inner.app, index: lists[inner.app]?.count ?? 0))
+                    lists[inner.app, default: []].append(inner.lines)
                 } else {
                     note(index, "{{end}} has no {{each APPID}} before it")
                 }
@@ -79,11 +116,11 @@ struct Template {
                     note(index, mistake)
                 }
                 if inner == nil { parts.append(.line(String(line))) }
-                inner?.lines.append(String(line))
+                inner?.lines.append(Line(line))
             }
         }
         if let inner, problem == nil {
-            let start = lines.firstIndex { Template.onlyWord($0) == "each \(inner.app)" } ?? 0
+            let start = lines.firstIndex { Line($0).onlyWord == "each \(inner.app)" } ?? 0
             note(start, "{{each \(inner.app)}} has no {{end}} after it")
         }
     }
@@ -98,7 +135,7 @@ struct Template {
                 return "{{\(word) has no }} behind it"
             }
         }
-        for word in words(in: line) {
+        for word in Line(line).words {
             let shown = "{{\(Message.quote(word))}}"
             if word == "each" { return "{{each}} needs an app, as in {{each APPID}}" }
             if word == "meta" { return "{{meta}} needs a key, as in {{meta KEY}}" }
@@ -118,26 +155,24 @@ struct Template {
     }
 
     /// False for a file that is empty, or was cut short.
-    var hasList: Bool { parts.contains { if case .each = $0 { true } else { false } } }
+    var hasList: Bool { !lists.isEmpty }
 
     func writesHosts(of app: String) -> Bool {
-        parts.contains {
-            guard case .each(app, let lines) = $0 else { return false }
-            return lines.contains { Template.words(in: $0[...]).contains("host") }
-        }
+        lists[app]?.joined().contains { $0.words.contains("host") } ?? false
     }
 
     private mutating func note(_ line: Int, _ sentence: String) {
         problem = problem ?? "line \(line + 1): \(sentence)"
     }
 
-    /// The text, and the instances that were left out because a value of theirs is empty or not
-    /// safe.
-    struct Filled: Equatable {
-        var text = ""
+    /// One app's share of the text.
+    struct Filled {
+        /// For each list of the app; nil if the list has no lines.
+        fileprivate var texts: [String?] = []
+        /// The instances that were left out because a value of theirs is empty or not safe.
         var leftOut: [String] = []
-        /// Apps without an instance in their part of the template.
-        var emptyApps: [String] = []
+        /// Whether a list has no instance.
+        var isEmpty = false
     }
 
     /// Nothing listens on port 1 of this address.
@@ -145,41 +180,45 @@ struct Template {
 
     /// `isRaw`: values are written whatever characters they have. A list without an instance gets
     /// one row whose address refuses, because nginx cannot load an empty upstream.
-    func filled(_ rows: [String: [Row]], scheme: String = "http", isRaw: Bool) -> Filled {
+    func filled(_ app: String, with rows: [Row], scheme: String = "http", isRaw: Bool) -> Filled {
         var filled = Filled()
-        var lines: [String] = []
-        for part in parts {
-            switch part {
-            case .line(let line): lines.append(line)
-            case .each(let app, let inner):
-                let used = Set(inner.flatMap { Template.words(in: $0[...]) }).sorted()
-                var count = 0
-                for row in rows[app] ?? [] {
-                    let odd = used.first { $0 != "index" && !Template.isSafe(row.value(of: $0)) }
-                    if let odd, !isRaw {
-                        filled.leftOut.append(
-                            "\(app) \(row.value(of: "hostname")): {{\(odd)}} "
-                                + (row.value(of: odd).isEmpty
-                                    ? "is empty"
-                                    : "has forbidden characters: "
-                                        + Message.shown(row.value(of: odd))))
-                        continue
-                    }
-                    count += 1
-                    lines += inner.map {
-                        Template.filled($0) { $0 == "index" ? "\(count)" : row.value(of: $0) }
-                    }
+        for inner in lists[app] ?? [] {
+            let used = Set(inner.flatMap(\.words)).sorted()
+            var (lines, count) = ([String](), 0)
+            for row in rows {
+                let odd = used.first { $0 != "index" && !Template.isSafe(row.value(of: $0)) }
+                if let odd, !isRaw {
+                    let value = row.value(of: odd)
+                    let fault =
+                        value.isEmpty
+                        ? "is empty" : "has forbidden characters: \(Message.shown(value))"
+                    filled.leftOut.append(
+                        "\(app) \(row.value(of: "hostname")): {{\(odd)}} \(fault)")
+                    continue
                 }
-                if count > 0 { continue }
-                filled.emptyApps.append(app)
+                count += 1
+                lines += inner.map { $0.filled { $0 == "index" ? "\(count)" : row.value(of: $0) } }
+            }
+            if count == 0 {
+                filled.isEmpty = true
                 let host = Template.refusingHost
                 let known = ["appid": app, "scheme": scheme, "host": host, "hostname": host]
                 // A proxy accepts 1 as a port, as a weight and as a name.
-                lines += inner.map { Template.filled($0) { known[$0] ?? "1" } }
+                lines = inner.map { $0.filled { known[$0] ?? "1" } }
             }
+            filled.texts.append(lines.isEmpty ? nil : lines.joined(separator: "\n"))
         }
-        filled.text = lines.joined(separator: "\n")
         return filled
+    }
+
+    /// `filled`: what this template has made of each app.
+    func text(with filled: (String) -> Filled?) -> String {
+        parts.compactMap { part in
+            switch part {
+            case .line(let line): line
+            case .each(let app, let index): filled(app)?.texts[index]
+            }
+        }.joined(separator: "\n")
     }
 
     /// Whether a value is not empty and has no character with a meaning in configuration files.
@@ -196,22 +235,6 @@ struct Template {
             }
     }
 
-    /// The word of a line that holds nothing else, such as `{{end}}`.
-    private static func onlyWord(_ line: Substring) -> String? {
-        let words = words(in: line)
-        let rest = filled(String(line)) { _ in "" }
-        return words.count == 1 && rest.allSatisfy(\.isWhitespace) ? words[0] : nil
-    }
-
-    private static func words(in line: Substring) -> [String] {
-        var words: [String] = []
-        _ = filled(String(line)) { word in
-            words.append(word)
-            return ""
-        }
-        return words
-    }
-
     /// Without white space at the ends, and with one space behind the first word.
     private static func trimmed(_ text: Substring) -> String {
         var text = text.drop(while: \.isWhitespace)
@@ -219,19 +242,5 @@ struct Template {
         let first = text.prefix { !$0.isWhitespace }
         let rest = text[first.endIndex...].drop(while: \.isWhitespace)
         return rest.isEmpty ? String(first) : "\(first) \(rest)"
-    }
-
-    /// The line with every `{{word}}` replaced.
-    private static func filled(_ line: String, _ value: (String) -> String) -> String {
-        var out = ""
-        var rest = line[...]
-        while let start = rest.firstRange(of: "{{"),
-            let end = rest[start.upperBound...].firstRange(of: "}}")
-        {
-            out += rest[..<start.lowerBound]
-            out += value(trimmed(rest[start.upperBound..<end.lowerBound]))
-            rest = rest[end.upperBound...]
-        }
-        return out + rest
     }
 }
