@@ -118,6 +118,23 @@ def test_clients_get_the_same_apps_from_both(programs, node):
     assert not any("of-the-nodes" in str(headers) for headers in eureka.requests)
 
 
+def test_a_list_that_is_cut_off_behind_known_instances_removes_nothing(programs, node):
+    eureka = Eureka("empty")
+    records = [shop(instanceId=f"i{number}") for number in range(3)]
+    eureka.show(*records)
+    Mirror(programs, "eureka", eureka.url, node)
+    eventually(lambda: len(at(node)) == 3)
+    whole = eureka.responses["/eureka/apps"][1]
+    eureka.responses["/eureka/apps"] = (200, whole[:whole.rindex(', {"name"')])
+    eureka.await_reads(4)
+    assert len(at(node)) == 3
+    records[1]["metadata"]["color"] = "red"
+    apps = [{"name": "SHOP", "instance": records}]
+    eureka.responses["/eureka/apps"] = (
+        200, json.dumps({"applications": {"application": apps}}, indent=2))
+    eventually(lambda: at(node)["i1"][0].get("color") == "red", 30)
+
+
 def test_a_restarted_server_removes_nothing_until_it_has_refilled(programs, node):
     eureka = Eureka("several")
     mirror = Mirror(programs, "eureka", eureka.url, node, "--keep-missing", "4s")

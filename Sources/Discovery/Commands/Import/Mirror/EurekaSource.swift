@@ -16,6 +16,12 @@ struct EurekaSource: MirrorSource {
         let removed: [ImportKey]
     }
 
+    /// What an instance of the list has become.
+    private struct Conversion {
+        var copy: CopyRules.Copy?
+        var problems: [String] = []
+    }
+
     private static let deltaInterval = TimeSpan.second
     /// For a server whose deltas are turned off.
     private static let listInterval = 5 * TimeSpan.second
@@ -28,6 +34,8 @@ struct EurekaSource: MirrorSource {
     private let server: SourceServer
     private let zones: () throws(CommandFailure) -> Set<String>
     private var problems: [String] = []
+    /// Those of the last list, by `digest`.
+    private var conversions: [UInt64: Conversion] = [:]
     private var delta: Delta?
     /// Nil after a failure.
     private var listed: (hash: String, keys: Set<ImportKey>)?
@@ -53,7 +61,9 @@ struct EurekaSource: MirrorSource {
 
     mutating func list(heldApps: Set<String>, _ take: (Part) -> Void) throws(CommandFailure) {
         // A zone is never forgotten, so that its outage moves no copy.
-        rules.namedZones.formUnion(try zones())
+        let zones = try zones()
+        if !zones.isSubset(of: rules.namedZones) { conversions = [:] }
+        rules.namedZones.formUnion(zones)
         if let part = try read(needsList: true) { take(part) }
     }
 
@@ -112,21 +122,51 @@ struct EurekaSource: MirrorSource {
             body: response.body, hash: hash, removed: isRemoved.filter(\.value).map(\.key))
     }
 
+    /// Parses only the instances that have changed, and what stands around the instances.
     private mutating func readList() throws(CommandFailure) -> (String, [CopyRules.Copy]) {
-        let (hash, apps) = try apps(in: try server.get("/apps", seconds: 60))
+        let response = try server.get("/apps", seconds: 60)
+        let root = JSONOutline(response.body, depth: 3, opensLists: true)["applications"]
+        let instances = Self.items(root?["application"]).flatMap { Self.items($0["instance"]) }
+        var (frame, start) = ([UInt8](), 0)
+        for instance in instances {
+            frame += response.body[start..<instance.bytes.startIndex] + "{}".utf8
+            start = instance.bytes.endIndex
+        }
+        let (hash, apps) = try apps(in: response, part: frame + response.body[start...])
+        guard apps.lazy.map({ Self.items($0["instance"]).count }).reduce(0, +) == instances.count
+        else { throw server.failure("the response repeats a key; check the URL") }
         let names = apps.filter { !Self.items($0["instance"]).isEmpty }.map { $0["name"].text }
-        isEmpty = names.isEmpty
-        var found = rules.problems(among: names)
-        let copies = apps.flatMap { Self.items($0["instance"]) }
-            .compactMap { copy(of: $0, problems: &found) }
-        problems = found
+        var (found, copies) = (rules.problems(among: names), [CopyRules.Copy]())
+        var next = [UInt64: Conversion](minimumCapacity: instances.count)
+        for instance in instances {
+            let bytes = Array(instance.bytes)
+            let digest = Self.digest(of: bytes)
+            var conversion = conversions[digest] ?? Conversion()
+            if conversions[digest] == nil {
+                let tree = try server.tree(of: response, part: bytes)
+                conversion.copy = copy(of: tree, problems: &conversion.problems)
+            }
+            next[digest] = conversion
+            found += conversion.problems
+            if let copy = conversion.copy { copies.append(copy) }
+        }
+        (isEmpty, problems, conversions) = (names.isEmpty, found, next)
         return (hash, copies)
     }
 
-    private func apps(in response: SourceServer.Response) throws(CommandFailure) -> (
-        hash: String, apps: [JSONTree]
-    ) {
-        let root = try server.tree(of: response)["applications"]
+    /// A hash of an instance without the time of its last heartbeat, which no copy has.
+    private static func digest(of instance: [UInt8]) -> UInt64 {
+        let renewal = JSONOutline(instance, depth: 2)["leaseInfo"]?["lastRenewalTimestamp"]
+        let (text, gap) = (instance.span, renewal?.bytes.indices ?? 0..<0)
+        return ByteHash.join(
+            ByteHash.common.wide(text.extracting(..<gap.lowerBound)),
+            ByteHash.common.wide(text.extracting(gap.upperBound...)))
+    }
+
+    private func apps(in response: SourceServer.Response, part: [UInt8]? = nil)
+        throws(CommandFailure) -> (hash: String, apps: [JSONTree])
+    {
+        let root = try server.tree(of: response, part: part)["applications"]
         // Anything else would pass for an empty list.
         guard root.membersIfAny != nil else {
             throw server.failure("the response is no list of applications; check the URL")
@@ -146,5 +186,10 @@ struct EurekaSource: MirrorSource {
     /// Old servers write a list of one item as that item.
     private static func items(_ tree: JSONTree) -> [JSONTree] {
         tree.itemsIfAny ?? (tree == .null ? [] : [tree])
+    }
+
+    private static func items(_ outline: JSONOutline?) -> [JSONOutline] {
+        guard let outline, !outline.bytes.starts(with: "null".utf8) else { return [] }
+        return outline.bytes.first == UInt8(ascii: "[") ? outline.members : [outline]
     }
 }

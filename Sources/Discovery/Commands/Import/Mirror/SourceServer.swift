@@ -81,16 +81,17 @@ struct SourceServer: Sendable {
         }
     }
 
-    /// Throws unless the response is JSON with the status 200.
-    func tree(of response: Response) throws(CommandFailure) -> JSONTree {
+    /// Throws unless the response is JSON with the status 200. `part`: what to read of the body.
+    func tree(of response: Response, part: [UInt8]? = nil) throws(CommandFailure) -> JSONTree {
         guard response.status == 200 else { throw failure(of: response) }
+        let body = part ?? response.body
         do throws(Rejection) {
-            try TextPlace.requireUTF8(response.body.span, "the response")
+            try TextPlace.requireUTF8(body.span, "the response")
         } catch {
             throw failure("\(error.message); let the server send UTF-8")
         }
         do throws(Rejection) {
-            return try JSONTree.read(response.body.span, "the response", valuesMax: Self.bytesMax)
+            return try JSONTree.read(body.span, "the response", valuesMax: Self.bytesMax)
         } catch {
             throw failure("\(error.message); check the URL")
         }

@@ -8,14 +8,17 @@ struct JSONOutline {
     private(set) var bytes: ArraySlice<UInt8> = []
     private(set) var members: [JSONOutline] = []
 
-    /// Malformed text gives some outline.
-    init(_ text: [UInt8], depth: Int) {
+    /// Malformed text gives some outline. `opensLists`: a member that is a list has its items as
+    /// members, at no further depth.
+    init(_ text: [UInt8], depth: Int, opensLists: Bool = false) {
         var index = 0
-        self.init(text, at: &index, depth: depth)
+        self.init(text, at: &index, depth: depth, lists: opensLists)
     }
 
-    private init(_ text: [UInt8], at index: inout Int, depth: Int) {
-        while index < text.count, text[index] <= UInt8(ascii: " ") { index += 1 }
+    private init(
+        _ text: [UInt8], at index: inout Int, depth: Int, lists: Bool = false, isItem: Bool = false
+    ) {
+        Self.skipSpace(text, &index)
         let start = index
         if depth > 0, index < text.count, text[index] == UInt8(ascii: "{") {
             repeat {
@@ -23,9 +26,16 @@ struct JSONOutline {
                 let name = JSONOutline(text, at: &index, depth: 0)
                 guard index < text.count, text[index] == UInt8(ascii: ":") else { break }
                 index += 1
-                members.append(JSONOutline(text, at: &index, depth: depth - 1))
+                members.append(JSONOutline(text, at: &index, depth: depth - 1, lists: lists))
                 members[members.count - 1].name = name.bytes
-            } while index < text.count && text[index] == UInt8(ascii: ",")
+            } while Self.isAtComma(text, &index)
+            index = min(index + 1, text.count)
+        } else if lists, !isItem, index < text.count, text[index] == UInt8(ascii: "[") {
+            repeat {
+                index += 1
+                let item = JSONOutline(text, at: &index, depth: depth, lists: true, isItem: true)
+                if !item.bytes.isEmpty { members.append(item) }
+            } while Self.isAtComma(text, &index)
             index = min(index + 1, text.count)
         } else {
             index = Self.end(ofValueAt: index, in: text.span)
@@ -33,9 +43,18 @@ struct JSONOutline {
         bytes = text[start..<index]
     }
 
+    private static func skipSpace(_ text: [UInt8], _ index: inout Int) {
+        while index < text.count, text[index] <= UInt8(ascii: " ") { index += 1 }
+    }
+
+    private static func isAtComma(_ text: [UInt8], _ index: inout Int) -> Bool {
+        skipSpace(text, &index)
+        return index < text.count && text[index] == UInt8(ascii: ",")
+    }
+
     func has(name wanted: String) -> Bool {
         guard name.contains(UInt8(ascii: "\\")) else {
-            return name.dropFirst().dropLast().elementsEqual(wanted.utf8)
+            return name.dropFirst().prefix { $0 != UInt8(ascii: "\"") }.elementsEqual(wanted.utf8)
         }
         return JSONOutline(Array(name), depth: 0).tree.text == wanted
     }
