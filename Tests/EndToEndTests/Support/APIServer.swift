@@ -5,7 +5,7 @@ import TestSupport
 /// Stands in for the API server of Kubernetes. A page of a list has one slice.
 final class APIServer {
     enum Fault: CaseIterable {
-        case hangsUp, refusesToken, failsSecondPage, cutsList, answersLikeAProxy
+        case hangsUp, refusesToken, failsSecondPage, cutsList, repeatsPage, answersLikeAProxy
     }
 
     fileprivate struct State {
@@ -124,7 +124,7 @@ extension APIServer.State {
         } else if fault == .failsSecondPage {
             return response(410, "")
         }
-        let rest = slices.filter { $0.key > after }.sorted(by: <)
+        let rest = slices.filter { $0.key > after || fault == .repeatsPage }.sorted(by: <)
         let metadata =
             #"{"resourceVersion":"7","continue":"\#(rest.count > 1 ? rest[0].key : "")"}"#
         let page =

@@ -43,16 +43,7 @@ struct ImportCommand: ClientCommand {
     private static let bytesMax = 1 << 30
 
     func carryOut() throws(CommandFailure) {
-        let text: String
-        do throws(TextFileError) {
-            text =
-                file == "-"
-                ? try TextFile.read(descriptor: STDIN_FILENO, bytesMax: ImportCommand.bytesMax)
-                : try TextFile.read(file, bytesMax: ImportCommand.bytesMax)
-        } catch {
-            throw .broken("\(file): cannot be read: \(error)")
-        }
-        var lines = try read(text)
+        var lines = try read()
         let registry = try nodes.connect(seconds: nil)
         do throws(CommandFailure) {
             try ImportLine.compare(&lines, at: registry)
@@ -145,11 +136,22 @@ struct ImportCommand: ClientCommand {
         try CommandOutput.write(line: prefix + parts.joined(separator: "; "))
     }
 
-    private func read(_ text: String) throws(CommandFailure) -> [ImportLine] {
+    private func read() throws(CommandFailure) -> [ImportLine] {
+        func reading<Value>(_ step: () throws(TextFileError) -> Value) throws(CommandFailure)
+            -> Value
+        {
+            do { return try step() } catch { throw .broken("\(file): cannot be read: \(error)") }
+        }
+        let descriptor = try reading { () throws(TextFileError) in
+            file == "-" ? STDIN_FILENO : try TextFile.open(file)
+        }
+        var reader = TextReader(descriptor, bytesMax: ImportCommand.bytesMax)
         var (all, numbers) = ([ImportLine](), [[String]: Int]())
-        // Only a line feed ends a line. The other line ends of Unicode may be part of a value.
-        let lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        for (number, line) in zip(1..., lines) {
+        for number in 1... {
+            guard let text = try reading({ () throws(TextFileError) in try reader.line() }) else {
+                break
+            }
+            let line = Array(text.utf8.prefix { $0 != UInt8(ascii: "\n") })
             if line.allSatisfy({ $0 == 0x20 || (0x09...0x0D).contains($0) }) { continue }
             let (tree, instance): (JSONTree, API.Instance)
             do throws(Rejection) {

@@ -24,6 +24,7 @@ struct KubernetesAPI {
 
     /// A page of full slices takes some 10 MB while it is parsed.
     private static let pageSize = 50
+    private static let pagesMax = 20_000
     /// The server ends a watch after this, and may send a bookmark just before.
     private static let watchSeconds = 60
     private static let callSeconds = watchSeconds + 10
@@ -32,8 +33,8 @@ struct KubernetesAPI {
     /// Returns the version to watch from. Throws unless all pages have come.
     func list(_ kind: Kind = .slices, _ visit: (JSONTree) -> Void) throws(CommandFailure) -> String
     {
-        var next = ""
-        while true {
+        var (next, seen) = ("", Set<Int>())
+        while seen.insert(next.hashValue).inserted, seen.count <= Self.pagesMax {
             let stream = try get(
                 kind, [("limit", "\(Self.pageSize)"), ("continue", next)], bytesMax: 1 << 25)
             var body: [UInt8] = []
@@ -50,6 +51,9 @@ struct KubernetesAPI {
             next = page["metadata"]["continue"].text
             if next.isEmpty { return version }
         }
+        throw Self.failure(
+            "the list repeats a page, or has over \(Self.pagesMax) pages; a proxy before the API "
+                + "server must pass the parameter continue on")
     }
 
     /// One request after the other, each from the version of the last event.
