@@ -88,6 +88,7 @@ enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
         streams, evacuation, splits, pods, mirror, forward, visibility, paced, changes, crowd, soak
+    case routes
 
     /// The compiler optimises for size whatever these leave out.
     static let training: [Scenario] = [
@@ -121,6 +122,7 @@ extension Bench {
         case .floods: return try floods()
         case .queue: return try queue()
         case .consul: return try consul()
+        case .routes: return try consulRoutes()
         case .dns: return try dns()
         case .catalogs: return try catalogs()
         case .streams: return try streams()

@@ -73,6 +73,7 @@ struct Options {
           crowd      heartbeats and a small app while 5,000 consumers follow a deploy; --other PATH
           changes    a small app's changes on an idle node, against --other PATH
           consul     heartbeats and reads against Consul, if it is in PATH
+          routes     each read route of Consul's API against Consul, also after a change
           dns        an app of 2,000 against one of 20; against CoreDNS, if it is in PATH
           catalogs   50 readers of everything, at 20,000 and 200,000 instances; and Consul
           floods     the worst renewal beside thousands of costly requests
