@@ -13,10 +13,14 @@ extension Principals {
         var reader = SettingReader(origin: file.path)
         for entry in file.entries { reader.add(entry) }
         for table in file.tables { reader.add(table: table) }
+        let tables = Dictionary(grouping: file.entries, by: \.table)
+        func value(of key: String, in table: String) -> SettingValue? {
+            tables[table]?.first { $0.key.lowercased() == key }?.value
+        }
         var all: [Principal] = []
         var othersReadAll = false
         for name in file.tables {
-            let read = file.value(of: "read", in: name)
+            let read = value(of: "read", in: name)
             let readsAll = read == .list([.string("*")])
             if readsAll { reader.ignore("\(name).read") }
             if name.lowercased() == "others" { othersReadAll = readsAll }
@@ -44,7 +48,7 @@ extension Principals {
         for principal in all where principal.isOperator {
             // An operator whose last token is revoked keeps an empty list.
             let isUnnamed =
-                principal.isAnonymous && file.value(of: "tokens", in: principal.name) == nil
+                principal.isAnonymous && value(of: "tokens", in: principal.name) == nil
             guard isUnnamed || principal.name.lowercased() == "others" else { continue }
             reader.reject(
                 "\(principal.name).operator", found: "true",
@@ -76,12 +80,6 @@ extension Principals {
     static func isName(_ name: String) -> Bool {
         !name.isEmpty
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
-    }
-}
-
-extension ConfigurationFile {
-    fileprivate func value(of key: String, in table: String) -> SettingValue? {
-        entries.first { $0.table == table && $0.key.lowercased() == key }?.value
     }
 }
 

@@ -39,8 +39,9 @@ struct SettingReader {
     private(set) var knownKeys: [String] = []
     private(set) var ignoredKeys: [String] = []
     private(set) var effective: [EffectiveSetting] = []
-    /// The origin that errors name for a missing setting.
-    private let origin: String
+    private var effectiveIndex: [String: Int] = [:]
+    /// The path of the file, or `builtIn`. Errors name it for a missing setting.
+    let origin: String
     /// By `path` in lower case.
     private var entries: [String: SettingEntry] = [:]
     /// The keys of `entries` in the order they came.
@@ -165,9 +166,10 @@ extension SettingReader {
     /// Notes the value in effect. A later note about the same key replaces it.
     mutating func note(_ key: String, _ value: String) {
         let setting = EffectiveSetting(key: key, value: value)
-        if let index = effective.lastIndex(where: { $0.key == key }) {
+        if let index = effectiveIndex[key] {
             effective[index] = setting
         } else {
+            effectiveIndex[key] = effective.count
             effective.append(setting)
         }
     }

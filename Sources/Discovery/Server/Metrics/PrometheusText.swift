@@ -72,10 +72,8 @@ struct PrometheusText {
         _ name: String, _ kind: Kind, _ help: String, _ labels: String, _ lines: String
     ) {
         precondition(Self.isName(name, colons: true), "a metric has a name that Prometheus refuses")
-        var family = families[name] ?? Family(kind: kind, help: help)
-        precondition(family.kind == kind, "a metric is used as two kinds")
-        family.samples.append((labels, lines))
-        families[name] = family
+        precondition(families[name]?.kind ?? kind == kind, "a metric is used as two kinds")
+        families[name, default: Family(kind: kind, help: help)].samples.append((labels, lines))
     }
 
     /// Sorts by the bytes of the labels. Swift strings are equal if they look alike, such as "é" in
