@@ -43,6 +43,12 @@ static inline int discovery_ssl_expect_host(SSL *session, const char *host) {
     return SSL_set_tlsext_host_name(session, host) && SSL_add1_host(session, host);
 }
 
+// Whether the certificate is for this IP address or host name.
+static inline int discovery_ssl_has_host(X509 *certificate, const char *host) {
+    return X509_check_ip_asc(certificate, host, 0) == 1 ||
+           X509_check_host(certificate, host, 0, 0, NULL) == 1;
+}
+
 // Whether the certificate has exactly this URI, such as a SPIFFE ID, among its names.
 static inline int discovery_ssl_has_uri(X509 *certificate, const char *uri) {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);

@@ -1,4 +1,4 @@
-# The admin port asks for no token, and gives out the whole registry.
+# The dashboard and the metrics ask for no token, and show every app.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -48,7 +48,9 @@ package enum Server {
         }
         // Also while rights are off: an operator checks the file before turning them on.
         var warnings = try checkACLs(loaded.configuration)
-        _ = try NodeTLS.read(loaded.configuration.tls)
+        _ = try loaded.configuration.admission.readTokens()
+        try loaded.configuration.checkListeners(in: file)
+        warnings += try checkCertificate(loaded.configuration)
         warnings += FilePermissions.warnings(about: loaded.configuration)
         if let warning = loaded.configuration.store.warning { warnings.append(warning) }
         return loaded.effective.map(\.description)
@@ -59,6 +61,17 @@ package enum Server {
             + loaded.ignoredKeys.map {
                 "# ignored: \($0) is used by bilibili/discovery only"
             }
+    }
+
+    /// Returns the warnings about the certificate.
+    private static func checkCertificate(_ configuration: Configuration)
+        throws(ConfigurationProblems) -> [String]
+    {
+        let tls = try NodeTLS.read(configuration.tls)?.value
+        guard let problem = tls?.problem(withAddressOf: configuration) else { return [] }
+        // Without TLS between nodes, all callers may use another name, such as a load balancer's.
+        if configuration.tls.coversPeers { throw ConfigurationProblems(problem) }
+        return [problem]
     }
 
     /// Returns the warnings about the ACL file.

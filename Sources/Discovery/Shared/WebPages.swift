@@ -6,19 +6,49 @@ package import DiscoveryHTTP
 /// The owner of a name can let it lead to any address (DNS rebinding). A page of that name then
 /// passes for a page of this program. Only the header `Host` shows the difference.
 package enum WebPages {
-    /// Whether the request calls this program by a name that a stranger may own.
-    package static func hasForeignHost(_ request: borrowing Request) -> Bool {
-        guard let host = text(of: "Host", in: request) else { return false }
-        // Browsers leave port 80 out.
-        guard let place = ServerAddress(host) ?? ServerAddress("\(host):80") else { return true }
-        return !place.isLoopback && IPAddress(place.host) == nil
+    /// Nobody can register a name under these.
+    private static let reservedSuffixes = [".localhost", ".internal", ".consul"]
+
+    /// The host name, and the names in /etc/hosts, for which the machine asks no name server.
+    private static let machineNames: Set<String> = {
+        let hosts: String
+        do { hosts = try TextFile.read("/etc/hosts", bytesMax: 1 << 20) } catch { hosts = "" }
+        let names = hosts.split(whereSeparator: \.isNewline).flatMap { line in
+            line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).dropFirst()
+        }
+        return Set(names.map { $0.lowercased() } + [Machine.current().hostName.lowercased()])
+    }()
+
+    /// Whether the request calls this program by a name that a stranger may own. `ownNames`: in
+    /// lower case.
+    package static func hasForeignHost(_ request: borrowing Request, ownNames: Set<String> = [])
+        -> Bool
+    {
+        request.withHeader("Host") { value in
+            // Nearly all requests name an IPv4 address, which has no letter.
+            guard let value, value.indices.contains(where: { value[$0] > UInt8(ascii: ":") })
+            else { return false }
+            return isForeign(String(decoding: value.copied, as: UTF8.self), ownNames: ownNames)
+        }
     }
 
-    /// Answers a request that has a foreign host.
-    package static func refuseHost(of request: borrowing Request, on loop: EventLoop) {
+    package static func isForeign(_ host: String, ownNames: Set<String> = []) -> Bool {
+        if host.hasPrefix("[") { return false }
+        var name = host.prefix { $0 != ":" }.lowercased()
+        if name.hasSuffix(".") { name.removeLast() }
+        return name.contains(".") && IPAddress(name) == nil && !ownNames.contains(name)
+            && !reservedSuffixes.contains(where: name.hasSuffix) && !machineNames.contains(name)
+    }
+
+    /// Answers a request that has a foreign host. `proxyRemedy`: what a proxy can do instead.
+    package static func refuseHost(
+        of request: borrowing Request, proxyRemedy: String = "", on loop: EventLoop
+    ) {
         let head = ReplyHead(
             status: 403, reason: "Forbidden", contentType: "text/plain; charset=utf-8")
-        let text = "this port is for its own machine: call it by its IP address, or as localhost\n"
+        let text =
+            "this port is for its own machine: call it by its IP address, or as localhost"
+            + "\(proxyRemedy)\n"
         loop.reply(request.ticket, head, SharedBody(Array(text.utf8)))
     }
 

@@ -35,6 +35,23 @@ package enum Message {
         return shown
     }
 
+    /// Writes each character above ASCII that could control a terminal as JSON's `\uXXXX`, so that
+    /// a line of JSON keeps its meaning.
+    package static func escapingControls(_ line: [UInt8]) -> [UInt8] {
+        if line.allSatisfy({ $0 < 0x7F }) { return line }
+        var escaped: [UInt8] = []
+        for scalar in String(decoding: line, as: UTF8.self).unicodeScalars {
+            if scalar.value < 0x7F || isPrintable(scalar) {
+                escaped += scalar.utf8
+                continue
+            }
+            for unit in scalar.utf16 {
+                escaped += "\\u\(String(0x10000 + Int(unit), radix: 16).dropFirst())".utf8
+            }
+        }
+        return escaped
+    }
+
     package static func quote(_ text: String) -> String { quote(Array(text.utf8).span) }
 
     private static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {

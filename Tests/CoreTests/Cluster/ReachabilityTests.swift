@@ -53,6 +53,38 @@ struct ReachabilityTests {
         #expect(shutOuts(first) == 2)
     }
 
+    @Test(arguments: [false, true])
+    func `a node that a seed refuses withholds its lists for its first minute`(isLetIn: Bool) {
+        let cluster = TestCluster()
+        cluster.notAdmitted = ["d1>d2"]
+        _ = cluster.start("d2", seeds: ["d2"])
+        let refused = cluster.start("d1", seeds: Self.seeds)
+        cluster.wait(20 * TimeSpan.second)
+        #expect(refused.fetch()?.code == -500)
+        if isLetIn { cluster.notAdmitted = [] }
+        cluster.wait((isLetIn ? 10 : 60) * TimeSpan.second)
+        #expect(refused.fetch()?.code == -404)
+    }
+
+    @Test func `an instance of a refused node makes no peer withhold its app`() {
+        let cluster = TestCluster()
+        cluster.notAdmitted = ["d1>d2"]
+        let nodes = ["d2", "d1"].map { cluster.start($0, seeds: Self.seeds) }
+        cluster.wait(5 * TimeSpan.second)
+        _ = nodes[1].register("a")
+        cluster.wait(25 * TimeSpan.second)
+        #expect(nodes[0].hosts() == ["a"])
+    }
+
+    @Test func `a node that another seed admits serves its lists`() {
+        let cluster = TestCluster()
+        cluster.notAdmitted = ["d1>d3", "d2>d3"]
+        _ = cluster.start("d3", seeds: ["d3"])
+        let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2", "d3"]) }
+        cluster.wait(20 * TimeSpan.second)
+        #expect(nodes.map { $0.fetch()?.code } == [-404, -404])
+    }
+
     @Test func `a bilibili node that was unreachable is pinged before it is compared`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)

@@ -44,6 +44,21 @@ import Testing
         #expect(codes == [result == .status(200) ? 0 : -404, 0])
     }
 
+    @Test(arguments: [false, true])
+    func `without the right, only the machine itself renews`(isLocal: Bool) {
+        let rig = CheckRig()
+        rig.register("a", "ttl=20s", from: isLocal ? loopback : machine)
+        let codes = [clone, machine].map { source in
+            let request = rig["d1"].send { id, batch in
+                var renewal = Renewal(key: batch.store(key("a").packed))
+                renewal.unauthorizedSource = (0, source)
+                return .requested(id, .renew(renewal))
+            }
+            return rig["d1"].take(request)?.code
+        }
+        #expect(codes == [isLocal ? 0 : -404, 0])
+    }
+
     @Test func `a heartbeat from anywhere mends an expired TTL`() {
         let rig = CheckRig()
         rig.register("a", "ttl=2s", from: machine)

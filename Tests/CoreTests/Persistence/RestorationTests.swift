@@ -139,7 +139,9 @@ import Testing
     @Test func `a stranger at the address of a seed keeps no store out`() {
         start("d1", nil)
         cluster.notAdmitted = ["d2>d1"]
-        #expect(start("d2", cluster.store(days: 5, [cluster.instance("db")])).hosts() == ["db"])
+        let node = start("d2", cluster.store(days: 5, [cluster.instance("db")]))
+        cluster.wait(TimeSpan.minute)
+        #expect(node.verdicts == [.load] && node.hosts() == ["db"])
     }
 
     @Test func `a cluster is renamed in two rounds`() throws {

@@ -134,7 +134,10 @@ extension SideBySideTests {
         }
 
         @Test func `permitted drains do not flood the audit log`() throws {
-            for _ in 0..<70 { _ = try node.post("/discovery/drain", drain) }
+            for _ in 0..<70 {
+                _ = try node.post(
+                    "/discovery/drain", drain, ["Discovery-Token: \(GuardedNode.clusterToken)"])
+            }
             #expect(node.stop() == .exited(0))
             #expect(guarded.audits("10 more drains from 127.0.0.1 were left out"))
         }

@@ -38,15 +38,16 @@ extension SideBySideTests {
             #expect(try ["", "ann"].map { try Command.run(reload, token: $0).code } == [2, 0])
         }
 
-        @Test func `loopback is no operator once it is distrusted`() throws {
+        @Test func `under enforced ACLs, loopback is an operator only if it is trusted`() throws {
             let guarded = try GuardedNode(rights: Self.rights)
             let form = "zone=sh001&seconds=60&reason=power&dry_run=true"
             func code(_ headers: [String] = []) throws -> Int {
                 try guarded.node.post("/discovery/evacuate", form, headers).code
             }
-            #expect(try code() == 0)
-            _ = try guarded.node.reload(guarded.settings + "auth.trust_loopback = false\n")
-            #expect(try eventually { try code() == -403 } && code(["Discovery-Token: ann"]) == 0)
+            #expect(try code() == -403 && code(["Discovery-Token: ann"]) == 0)
+            _ = try guarded.node.reload(guarded.settings + "auth.trust_loopback = true\n")
+            #expect(try eventually { try code() == 0 })
+            #expect(try code(["X-Forwarded-For: 192.0.2.1"]) == -403)
         }
 
         @Test

@@ -29,10 +29,9 @@ extension SideBySideTests {
             // These leave out what the caller may not read.
             case .search, .imported: Caller.allCases.filter { $0 != .expired }
             case .register, .cancel, .set, .edit, .consumers: [.token, .address, .node]
-            // Every caller on loopback is an operator.
             case .drain, .undrain, .schedule, .split, .splitUpdate, .warmUp:
-                GuardedNode.outside == nil ? Caller.allCases : [.token, .address, .node]
-            case .evacuate: GuardedNode.outside == nil ? Caller.allCases : [.address, .node]
+                [.token, .address, .node]
+            case .evacuate: [.node]
             case .fetch, .fetchs, .poll, .polls, .balance, .why, .rules, .events, .registered,
                 .unchecked, .drains:
                 [.token, .address, .certificate, .node]

@@ -10,23 +10,33 @@ extension SideBySideTests {
                 .status
         }
 
-        @Test func `a foreign name reads neither the dashboard nor a forwarder on loopback`() throws
-        {
+        @Test func `a foreign name reads no plain port on loopback`() throws {
             let node = try NodeProcess()
             let forwarder = try ForwarderProcess(to: ["127.0.0.1:\(node.port)"])
             defer { withExtendedLifetime(forwarder) {} }
             for (path, port) in [
                 ("/ui/apps", node.adminPort), ("/clients", node.adminPort),
+                ("/metrics", node.adminPort), ("/discovery/fetch/all", node.port),
                 ("/discovery/fetch/all", forwarder.port),
             ] {
                 for host in ["evil.example", "localhost.evil.example:80", "127.0.0.1.example"] {
                     #expect(try status(path, host: host, port: port) == 403, "\(host)\(path)")
                 }
-                for host in ["localhost", "127.0.0.1:\(port)", "[::1]:\(port)"] {
+                for host in [
+                    "localhost", "127.0.0.1:\(port)", "[::1]:\(port)", "upstream", "a.localhost",
+                    "host.docker.internal:80", "Registry.Service.Consul.",
+                ] {
                     #expect(try status(path, host: host, port: port) == 200, "\(host)\(path)")
                 }
             }
-            #expect(try status("/metrics", host: "node.example", port: node.adminPort) == 200)
+        }
+
+        @Test(arguments: [
+            "httpServer.trusted_proxies = ['127.0.0.1']", "cluster.advertise = 'Node.Example:9'",
+        ])
+        func `a trusted proxy and the node's own name pass`(settings: String) throws {
+            let node = try NodeProcess(settings)
+            #expect(try status("/discovery/nodes", host: "node.example", port: node.port) == 200)
         }
 
         @Test func `a write of a web page is refused before it is read`() throws {

@@ -25,7 +25,7 @@ extension EndToEndTests.Clusters {
             #expect(try eventually { try group[1].hostnames() == ["a"] })
 
             let stranger = try group.start(2)
-            #expect(try stranger.hostnames() == [])
+            #expect(try stranger.get("/discovery/fetch?env=dev&appid=a&status=1").code == -500)
             let took = try seconds { _ = try stranger.register("b") }
             #expect(took < 0.5, "\(took) s")
             #expect(try group[0].register("c").code == 0)
@@ -54,7 +54,7 @@ extension EndToEndTests.Clusters {
                 #expect(try group[index].hostnames() == ["a", "c"])
                 #expect(try group[index].hostnames("infra.discovery") == ["node1", "node2"])
             }
-            #expect(try stranger.hostnames() == ["b"])
+            #expect(try stranger.metric("discovery_writes_total") == 1)
 
             // With the right token it joins, and what it took meanwhile is there.
             try group.kill(2)

@@ -27,7 +27,8 @@ extension SideBySideTests {
             for each in [node, stranger] {
                 #expect(eventually { each.child.errors.text.contains("of different clusters") })
             }
-            #expect(try node.hostnames() == ["b"] && stranger.hostnames() == ["a"])
+            #expect(try stranger.hostnames() == ["a"])
+            #expect(try node.get("/discovery/fetch?env=dev&appid=a&status=1").code == -500)
             #expect(try node.metric("discovery_peer_up") == 0)
         }
 

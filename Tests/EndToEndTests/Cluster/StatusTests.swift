@@ -85,7 +85,7 @@ extension SideBySideTests {
 
         @Test func `a node that trusts loopback beside one that does not is a problem`() throws {
             let folder = try TemporaryFolder()
-            let group = try pair(folder, more: "trust_loopback = false\n")
+            let group = try pair(folder, more: "trust_loopback = true\n")
             #expect(try group[0].comesToHave("settings_differ access"))
         }
 

@@ -42,7 +42,7 @@ extension SideBySideTests {
         ]
 
         @Test func `without the token nothing of a node's is taken, and nothing changes`() throws {
-            let node = try NodeProcess(Self.closed)
+            let node = try NodeProcess(Self.closed + "[auth]\ntrust_loopback = false")
             #expect(try node.register("a").code == 0)
             #expect(
                 try post(node, "register", Form.register("n", Self.infra), Self.right).code == 0)
@@ -126,21 +126,6 @@ extension SideBySideTests {
             #expect(try node.register("a", Self.replication).code == row.code)
             #expect(try post(node, "register", Form.register("n", Self.infra)).code == row.code)
             #expect(try node.register("b").code == 0)
-        }
-
-        @Test func `a node that anyone can join says so once, and only then`() throws {
-            let sentence = "WARNING anyone who reaches this port can join the cluster"
-            for (settings, count) in [
-                ("nodes = [\"127.0.0.1:1\"]\n", 1),
-                ("zones.sh002 = [\"127.0.0.1:1\"]\n", 1),
-                ("nodes = [\"127.0.0.1:1\"]\n" + Self.closed, 0),
-                ("log.level = \"info\"\n", 0),
-            ] {
-                let node = try NodeProcess(settings)
-                let lines = node.child.errors.lines.filter { $0.contains(sentence) }
-                #expect(lines.count == count, "\(settings)")
-                #expect(!node.child.errors.text.contains(Self.token))
-            }
         }
     }
 }

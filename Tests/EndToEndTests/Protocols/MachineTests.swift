@@ -200,7 +200,6 @@ extension SideBySideTests {
             #expect(outputs.starts(with: (1...20).map { "\($0)" }) && Set(outputs).count < 30)
             try node.agent("service/register", #"{"Name":"web"}"#)
             #expect(try checks("Status") == expected)
-            #expect(eventually { node.child.errors.text.contains("a check with headers") })
         }
 
         @Test func `an override outlasts a registration, and UP does not hide a drain`() throws {

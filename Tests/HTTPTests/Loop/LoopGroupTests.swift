@@ -52,8 +52,8 @@ private let park = "GET /park HTTP/1.1\r\nHost: h\r\n\r\n"
                 + "(errno \(EADDRINUSE))")
     }
 
-    @Test(arguments: ["localhost", "0", "127.1", "0177.0.0.1"])
-    func `a name or a short form instead of an address is reported`(_ host: String) {
+    @Test(arguments: ["0", "127.1", "0177.0.0.1"])
+    func `a short form instead of an address is reported`(_ host: String) {
         #expect(throws: LoopError("listen on \(host)", "not an IPv4 or IPv6 address")) {
             try TestServer(listeners: [ListenerConfiguration(host: host, port: 0)])
         }

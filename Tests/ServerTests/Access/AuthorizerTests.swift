@@ -23,8 +23,10 @@ import Testing
         (settings.mode, settings.file) = (.enforce, folder.path(of: "auth.toml"))
         let audit = AuditLog(path: "", logger: silentLogger)
         let rights = Rights(try Rights.read(settings), logger: silentLogger, audit: audit)
+        var admission = NodeAdmission()
+        admission.token = "secret"
         authorizer = Authorizer(
-            peers: PeerGuard(token: "secret", allow: []), rights: rights, audit: audit)
+            peers: try PeerGuard.read(admission).value, rights: rights, audit: audit)
         caller = Caller(
             source: .local(1), address: "192.0.2.1",
             principal: rights.principals?.principal(Credentials(remote: "192.0.2.1"), at: 0))

@@ -166,7 +166,9 @@ import Testing
         _ row: (pattern: String, env: String, appid: String, matches: Bool)
     ) throws {
         let pattern = try #require(AppPattern(row.pattern))
-        #expect(pattern.matches(try app(row.env, row.appid).packed) == row.matches)
+        let key = try app(row.env, row.appid).packed
+        let matches = pattern.matches(key.span)
+        #expect(matches == row.matches)
     }
 
     @Test(arguments: [

@@ -118,24 +118,6 @@ import Testing
         #expect(complaint.split(separator: "\n").count == 1)
     }
 
-    @Test(arguments: [
-        ("", "", 0),
-        ("nodes = [\"10.0.0.1:1\"]\n", "", 1),
-        ("zones.z2 = [\"10.0.0.1:1\"]\n", "", 1),
-        ("zones.z2 = []\n", "", 0),
-        ("nodes = [\"10.0.0.1:1\"]\n", "token = \"0123456789abcdef\"", 0),
-        ("nodes = [\"10.0.0.1:1\"]\n", "allow = [\"10.0.0.1\"]", 0),
-    ])
-    func `a cluster that anyone can join is warned about`(_ row: (String, String, Int)) throws {
-        let advice = try Samples.load(row.0 + Self.file(row.1)).configuration.advice
-        #expect(advice.count == row.2)
-        for sentence in advice {
-            #expect(sentence.contains("can join the cluster"))
-            #expect(sentence.contains("cluster.token"))
-            #expect(sentence.contains("cluster.allow"))
-        }
-    }
-
     @Test func `a token that can be guessed is warned about`() throws {
         let advice = try Samples.load(Self.file("token = \"0123456789abcde\"")).configuration.advice
         #expect(

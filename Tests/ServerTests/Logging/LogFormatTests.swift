@@ -39,6 +39,8 @@ import Testing
         #expect(line.utf8.filter { $0 < 0x20 || $0 == 0x7f }.elementsEqual([10]))
         #expect(line.contains(#"a\nb\r\t\u001b"#))
         #expect(line.contains(#"v\n\u0000\u007f"#))
+        let wide = Self.line(format, "é\u{9b}\u{85}", [("k", "中\u{202e}\u{e0001}")])
+        #expect(wide.contains(#"é\u009b\u0085"#) && wide.contains(#"中\u202e\udb40\udc01"#))
     }
 
     @Test(

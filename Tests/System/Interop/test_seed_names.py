@@ -8,10 +8,12 @@ import pytest
 from support import DISCOVERY, GATEWAY, Host, eventually, get, instances, register
 
 
-def start(host, *more):
+def start(host, *more, token="0123456789abcdef"):
+    """Without a token, each node must be a seed of the others."""
     host.start(
         DISCOVERY, "serve", "--listen", "0.0.0.0:7171", "--admin", "0.0.0.0:7172", "--zone", "z",
-        "--env", "dev", "--host", host.address, "--advertise", f"{host.address}:7171", *more)
+        "--env", "dev", "--host", host.address, "--advertise", f"{host.address}:7171", *more,
+        env={"DISCOVERY_TOKEN": token})
     return f"{host.address}:7171"
 
 
@@ -42,7 +44,7 @@ def test_nodes_that_are_listed_later_meet_within_10_s(programs, dns, tmp_path, c
     addresses = [host.address for host in hosts]
     names = {"name": "DNS:seeds", "addresses": ",".join(f"IP:{each}" for each in addresses)}
     more = certificate(tmp_path, names[certified]) if certified else []
-    nodes = [start(host, "--node", "seeds:7171", *more) for host in hosts]
+    nodes = [start(host, "--node", "seeds:7171", *more, token="") for host in hosts]
     for host in hosts:
         eventually(lambda: get(f"http://{host.address}:7172/readyz"))
     dns.names["seeds"] = addresses

@@ -21,7 +21,7 @@ package enum CommandOutput {
     package static func write(line: String, to stream: StandardStream = .output)
         throws(CommandFailure)
     {
-        var rest = Array((line + "\n").utf8)[...]
+        var rest = Message.escapingControls(Array((line + "\n").utf8))[...]
         while true {
             rest = writeAll(rest, to: stream.rawValue)
             if rest.isEmpty { return }

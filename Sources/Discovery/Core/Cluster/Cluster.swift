@@ -80,6 +80,12 @@ struct Cluster {
     func address(of peer: PeerIndex) -> String { peers[peer.index].address }
     func isBilibili(_ peer: PeerIndex) -> Bool { peers[peer.index].isBilibili }
 
+    /// One stranger among the seeds does not make this node the stranger.
+    var isRefusedBySeeds: Bool {
+        peers.contains { $0.isConfigured && $0.state == .refusing(.notAdmitted) }
+            && !peers.contains { $0.isConfigured && $0.state == .reachable }
+    }
+
     var hasBilibiliPeer: Bool { peers.contains(where: \.isBilibili) }
 
     /// Whether another peer is used instead of this one, because both are the same node under two

@@ -18,5 +18,10 @@ package struct NodeFacts: Sendable {
     /// When a write has last been acknowledged after waiting for the disk in vain.
     package let lastUnstoredWrite: Instant
     /// Whether the caller may learn of an app.
-    package var isReadable: @Sendable (AppKey) -> Bool = { _ in true }
+    package private(set) var isReadable: @Sendable (AppKey) -> Bool = { _ in true }
+    package private(set) var isLimited = false
+
+    package mutating func limit(to isReadable: @escaping @Sendable (AppKey) -> Bool) {
+        (self.isReadable, isLimited) = (isReadable, true)
+    }
 }

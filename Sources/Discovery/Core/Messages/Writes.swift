@@ -64,6 +64,8 @@ package struct Renewal: Sendable {
     package var channel: Channel?
     /// The position of the only check that is renewed; nil: all are.
     package var check: UInt8?
+    /// The address of a client whose ACLs do not let it write the app.
+    package var unauthorizedSource: Channel.Address?
 
     package init(key: ByteRange, sender: Sender = .client, version: RecordVersion = .zero) {
         self.key = key

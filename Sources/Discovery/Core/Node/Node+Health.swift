@@ -20,11 +20,15 @@ extension Node {
     mutating func isForeign(_ channel: Channel?, to slot: Slot) -> Bool {
         guard let channel else { return false }
         if let source = openPorts.machine(of: slot) { return source != channel.source }
-        guard !checks.isEmpty, isDead(slot), case let source = checks.source(of: slot) else {
-            return false
-        }
-        return source.isKnown && source.localNode == nil
-            && Source.halves(of: source.bytes) != channel.source
+        guard !checks.isEmpty, isDead(slot), let source = machine(of: slot) else { return false }
+        return source != channel.source
+    }
+
+    /// The address of the registration; nil if it is unknown or loopback.
+    func machine(of slot: Slot) -> Channel.Address? {
+        if let source = openPorts.machine(of: slot) { return source }
+        let source = checks.source(of: slot)
+        return source.isKnown && source.localNode == nil ? Source.halves(of: source.bytes) : nil
     }
 
     /// An expired TTL is what a heartbeat mends, wherever that comes from.

@@ -14,6 +14,9 @@ extension Node {
             noteConflictingRenewal(of: slot, from: renewal.sender, in: &step)
             return conflict
         }
+        if let source = renewal.unauthorizedSource, let own = machine(of: slot), own != source {
+            return .notFound()
+        }
         let isForeign = renewal.check == nil && isForeign(renewal.channel, to: slot)
         // The client registers again, and so takes the place of a dead instance with its name.
         if isForeign, isDead(slot) { return .notFound() }

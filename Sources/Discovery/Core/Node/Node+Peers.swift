@@ -15,6 +15,9 @@ extension Node {
             watches.readiness.take(.portOpened, in: &step)
             restoration.isWaiting = false
         }
+        if watches.readiness.takesSigns {
+            watches.readiness.take(.shutOut(cluster.isRefusedBySeeds), in: &step)
+        }
         if !watches.readiness.isComplete(at: step.now) {
             watches.readiness.isInStepWithPeers = cluster.isInStep
         }

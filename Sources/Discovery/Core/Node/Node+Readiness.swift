@@ -19,7 +19,9 @@ extension Node {
             let subject = registry.externalIDs.subject(env: env.span, id: id.span)
             watches.readiness.noteRegistration(withID: subject, in: key.app)
         }
-        return !watches.readiness.mayServe(.app(key.app), at: now)
+        // A refusal says nothing about the instance, and its record would be a sign at the peers.
+        return !watches.readiness.isShutOut
+            && !watches.readiness.mayServe(.app(key.app), at: now)
     }
 
     /// Called for each new instance. A returning instance has no warm-up, and its record says so.

@@ -33,6 +33,8 @@ struct Readiness {
         case transferring(until: Instant?)
         /// A peer has sent everything.
         case caughtUp
+        /// Whether the seeds refuse this node, whose lists then lack their cluster's instances.
+        case shutOut(Bool)
         case pausedLong
         case timePassed
     }
@@ -52,6 +54,7 @@ struct Readiness {
     private var phase: Phase
     private var firstMinuteEnd: Instant
     private var missing = MissingInstances()
+    private(set) var isShutOut = false
     /// When an unfinished transfer of the registry counts as stalled. Until then no timer ends.
     private var transferDeadline: Instant?
     /// Until a peer has sent everything, because a stalled transfer may go on at any time.
@@ -105,7 +108,7 @@ struct Readiness {
         switch list {
         case .app(let app):
             !AppKey.namesNodes(app.packed.span)
-                && (isProtected || missing.has(MissingInstances.name(of: app)))
+                && (isProtected || isShutOut || missing.has(MissingInstances.name(of: app)))
         case .names: isProtected
         case .allInstances: true
         }
@@ -128,7 +131,7 @@ struct Readiness {
     var isProtected: Bool { if case .protected = phase { true } else { false } }
     /// Whether the node knows that it lacks instances.
     @inline(__always)
-    var isBehind: Bool { !missing.isEmpty }
+    var isBehind: Bool { isShutOut || !missing.isEmpty }
     @inline(__always)
     var takesSigns: Bool { if case .settled = phase { false } else { true } }
     var isTransferring: Bool { transferDeadline != nil }
@@ -170,6 +173,7 @@ struct Readiness {
             (transferDeadline, hasBegunTransfer) = (nil, false)
             completeFrom = min(completeFrom, now)
             settle()
+        case .shutOut(let isRefused): isShutOut = isRefused && takesSigns
         case .pausedLong: (completeFrom, hasPaused) = (now.addingSaturated(lease), true)
         case .timePassed:
             guard transferDeadline ?? .min <= now else { return }
@@ -182,7 +186,9 @@ struct Readiness {
         }
     }
 
-    private mutating func settle() { (phase, missing) = (.settled, MissingInstances()) }
+    private mutating func settle() {
+        (phase, missing, isShutOut) = (.settled, MissingInstances(), false)
+    }
 
     // MARK: Signs
 

@@ -144,6 +144,11 @@ internal import Glibc
             release()
             dialed = candidate
             open(openSocket(family: candidate.family), wakingWhen: [])
+            if let source = call.request.source.flatMap({ SocketAddress.literal($0, port: 0) }),
+                source.family == candidate.family
+            {
+                _ = unsafe source.read { unsafe bind(descriptor, $0, $1) }
+            }
             if descriptor >= 0,
                 unsafe candidate.read(by: { unsafe connect(descriptor, $0, $1) })
                     || errno == EINPROGRESS

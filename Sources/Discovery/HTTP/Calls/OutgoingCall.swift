@@ -32,6 +32,8 @@ package struct OutgoingCall: Sendable {
     package var body: [UInt8] = []
     /// The IP addresses of the host, if the caller has looked them up.
     package var resolved: [String] = []
+    /// The IP address to call from, if this machine has it and the host has its family.
+    package var source: String?
     /// How long the call may go without any byte getting through; nil: until its time-out.
     package var stallMilliseconds: Int?
     /// Added to `HTTPLimits.dialMilliseconds`, for a host that is known to be far away.

@@ -20,6 +20,8 @@ internal import Glibc
 
     /// Position in `LoopConfiguration.listeners`.
     let position: Int
+    /// The bound address, as a literal.
+    let host: String
     /// Host and port as they were configured, for messages.
     private let name: String
     /// See `ListenerConfiguration.isReserved`.
@@ -35,9 +37,8 @@ internal import Glibc
         _ loop: EventLoop, _ configuration: ListenerConfiguration, position: Int
     ) throws(LoopError) {
         let (host, port) = (configuration.host, configuration.port)
-        guard let address = SocketAddress.literal(host, port: port) else {
-            throw LoopError("listen on \(host)", "not an IPv4 or IPv6 address")
-        }
+        let address = try SocketAddress.listening(host, port: port)
+        self.host = address.host
         (self.position, name) = (position, "\(host) port \(port)")
         (isReserved, certificate) = (configuration.isReserved, configuration.certificate)
         super.init(loop)

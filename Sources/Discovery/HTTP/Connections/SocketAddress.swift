@@ -55,6 +55,19 @@ struct SocketAddress: Sendable {
         return all.first { $0.family == AF_INET6 }
     }
 
+    /// Where a listener binds. Of a name's addresses, IPv4 comes first, as at a bilibili node. The
+    /// choice ignores the order of the answer, so that all loops bind alike. Blocks for a name.
+    static func listening(_ host: String, port: UInt16) throws(LoopError) -> Self {
+        if let address = literal(host, port: port) { return address }
+        if case .success = lookUp(host, port: port, flags: AI_NUMERICHOST) {
+            throw LoopError("listen on \(host)", "not an IPv4 or IPv6 address")
+        }
+        guard case .success(let all) = lookUp(host, port: port),
+            let first = all.min(by: { ($0.family, $0.host) < ($1.family, $1.host) })
+        else { throw LoopError("listen on \(host)", "the name does not resolve") }
+        return first
+    }
+
     /// The address that a system call writes; nil if the call fails.
     static func written(
         by call: (UnsafeMutablePointer<sockaddr>?, UnsafeMutablePointer<socklen_t>) -> Int32

@@ -15,11 +15,29 @@ package struct LoopConfiguration: Sendable {
         self.listeners = listeners
         self.limits = limits
     }
+
+    /// Throws if the listeners cannot start, even though their ports are free. Binds nothing.
+    package func checkListeners() throws(LoopError) {
+        func covers(_ one: SocketAddress, _ other: SocketAddress) -> Bool {
+            [other.host, "::"].contains(one.host)
+                || (one.host == "0.0.0.0" && one.family == other.family)
+        }
+        var earlier: [SocketAddress] = []
+        for listener in listeners {
+            let own = try SocketAddress.listening(listener.host, port: listener.port)
+            let rivals = earlier.filter { $0.port == own.port && own.port != 0 }
+            if rivals.contains(where: { covers($0, own) || covers(own, $0) }) {
+                throw LoopError(
+                    "listen on \(listener.host) port \(own.port)", "two settings have that port")
+            }
+            earlier.append(own)
+        }
+    }
 }
 
 /// One address to listen on.
 package struct ListenerConfiguration: Sendable {
-    /// An IPv4 or IPv6 literal without brackets. Names are not resolved.
+    /// An IPv4 or IPv6 literal without brackets, or a name, which is resolved at the start.
     package var host: String
     /// 0 asks the system for a free port; `LoopGroup.ports` has the one it chose.
     package var port: UInt16

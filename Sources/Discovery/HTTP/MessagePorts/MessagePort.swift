@@ -23,7 +23,7 @@ internal import Glibc
         for _ in 0..<(configuration.port == 0 ? attemptsMax : 1) {
             let listener = try Listener(loop, configuration, position: position)
             let port = MessagePort(loop, listener)
-            code = port.bind(to: configuration.host)
+            code = port.bind(to: listener.host)
             if code == 0 { return try port.listening() }
             port.close()
         }

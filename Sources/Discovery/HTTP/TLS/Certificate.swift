@@ -33,6 +33,11 @@ package final class Certificate: Sendable {
         }
         unsafe SSL_CTX_set_client_CA_list(context.pointer, names)
     }
+
+    /// Whether a client that calls this IP address or host name finds it in the certificate.
+    package func isFor(_ host: String) -> Bool {
+        unsafe discovery_ssl_has_host(discovery_ssl_chain(context.pointer, 0), host) == 1
+    }
 }
 
 /// Whose certificates this process trusts when it calls others over TLS.

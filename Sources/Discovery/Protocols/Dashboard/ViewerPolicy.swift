@@ -12,7 +12,7 @@ struct ViewerPolicy {
         troubled empty total filters id versions isDown isFailingOpen instances traffic subsets \
         zone unheard
         """,
-        "status": "filling more_blocking more_problems nodes problems",
+        "status": "filling limited more_blocking more_problems nodes problems",
         "nodes": """
         address bilibili divergent lag_milliseconds name reachable version writes_queued zone
         """,

@@ -25,7 +25,7 @@ struct Authenticator {
         var caller = Caller(
             source: request.source, address: request.remoteAddress, isNode: peers.knows(request),
             isAdmin: isAdmin)
-        caller.trustsLoopback = peers.trustsLoopback
+        (caller.trustsLoopback, caller.isProxied) = (peers.trustsLoopback, request.isProxied)
         guard let principals, !caller.isNode else { return caller }
         if let token {
             caller.hasUnknownToken = principals.owner(of: token)?.isInForce(at: now) != true
@@ -72,6 +72,11 @@ extension Caller {
         (hasToken, isTokenIgnored) = (true, owner == nil && (isAdmin || !isNode))
         if let owner, isNode, owner.isOperator, owner.isInForce(at: now) { principal = owner }
     }
+}
+
+extension Request {
+    /// Whether a proxy names a client. The request's address then says nothing about its sender.
+    var isProxied: Bool { withHeader("X-Forwarded-For") { $0 != nil } }
 }
 
 extension EventLoop {

@@ -16,9 +16,7 @@ struct Authorizer {
     func isChecked(_ right: Policy.Right) -> Bool {
         switch right {
         case .nothing: false
-        case .node: !peers.isOpen
-        case .writeApps: !peers.isOpen || rights.isOn
-        case .drain: true
+        case .node, .writeApps, .drain: true
         case .readOwnCatalog, .readEvents, .readConsumers: rights.isOn
         case .readApps, .readCatalog, .readAll: rights.deniesApps
         }
@@ -50,6 +48,12 @@ struct Authorizer {
         case .nothing: break
         case .node: try requireNode(caller)
         case .writeApps:
+            // An operator may remove a dead node. A living node registers again.
+            if operation.kind == .cancel, caller.isOperator,
+                operation.apps(in: batch).contains(where: { Node.isNodesApp($0.packed.span) })
+            {
+                return
+            }
             for app in operation.apps(in: batch) { try authorizeWrite(to: app, caller) }
             if caller.restricted != nil { try authorizeAliases(of: operation, caller) }
         case .drain: try authorizeDrain(operation.kind, of: operation.apps(in: batch).first, caller)
@@ -143,12 +147,12 @@ struct Authorizer {
     }
 
     private func requireNode(_ caller: Caller) throws(Rejection) {
-        if peers.isOpen || caller.isNode { return }
+        if peers.mayReplicate(caller) { return }
+        let objection = peers.objection(to: caller)
         audit.refusedSenders.note(caller.address, at: Clocks.now.monotonic)
-        audit.noteRefusal(
-            "another node refused: \(caller.address) has neither this node's cluster.token nor an "
-                + "address in its cluster.allow", .refusedWrites, from: caller.source)
-        throw PeerGuard.rejection
+        audit.noteRefusal("another node refused: \(objection)", .refusedWrites, from: caller.source)
+        throw Rejection(
+            "only nodes of the cluster may send this, and \(objection)", refusal: .forbidden)
     }
 
     /// Only nodes write to `infra.discovery`, in any env, because clients and nodes call the
@@ -181,15 +185,9 @@ struct Authorizer {
         }
     }
 
-    /// Hides the instance in the response to a renewal from a caller that may not read it.
-    func guardRenewal(
-        _ operation: Operation, for caller: Caller, in batch: borrowing Batch,
-        encoder: inout AnyEncoder
-    ) {
-        guard rights.isEnforced, let principal = caller.restricted,
-            let app = operation.apps(in: batch).first, !principal.mayRead(app)
-        else { return }
-        encoder = AnyEncoder(RenewalFilter(encoder: encoder))
+    /// For the response to a heartbeat of a caller that may not read the instance.
+    static func hidingInstance(_ encoder: AnyEncoder) -> AnyEncoder {
+        AnyEncoder(RenewalFilter(encoder: encoder))
     }
 
     /// The right to write an app includes the right to drain its instances and to schedule it. No
@@ -290,7 +288,7 @@ private struct CatalogFilter: ResponseEncoder {
             }
             outcome = .catalog(view.filter(for: readable.hashValue, readable.allowsReading))
         } else if case .status(var facts) = outcome {
-            facts.isReadable = { [readable] in readable.allowsReading($0) }
+            facts.limit { [readable] in readable.allowsReading($0) }
             outcome = .status(facts)
         }
         return try base.encode(outcome, into: &body)

@@ -7,8 +7,8 @@ struct Caller {
     let source: SourceAddress
     /// An IP literal.
     let address: String
-    /// The caller has shown `cluster.token`, or has an address in `cluster.allow`. False where
-    /// neither is configured, because nobody can show it then.
+    /// The caller has shown `cluster.token`, or has an address in `cluster.allow`. Being a seed
+    /// is not enough; see `PeerGuard.mayReplicate`.
     var isNode = false
     /// The caller came through the admin listener, and is no viewer.
     var isAdmin = false
@@ -19,6 +19,8 @@ struct Caller {
 
     /// See `NodeAdmission.trustsLoopback`.
     var trustsLoopback = true
+    /// See `Request.isProxied`.
+    var isProxied = false
     /// The protocol has found a token that is nobody's, or has expired.
     var hasUnknownToken = false
     /// The usual headers have a token that is nobody's, so the caller counts as having none.
@@ -32,7 +34,7 @@ struct Caller {
     /// Whether the caller may drain any instance, and give any traffic rule.
     var isOperator: Bool {
         isAdmin || isNode || operatorName != nil
-            || (trustsLoopback && IPAddress(address)?.isLoopback == true)
+            || (trustsLoopback && !isProxied && IPAddress(address)?.isLoopback == true)
     }
 
     var operatorName: String? { principal?.isOperator == true ? principal?.name : nil }

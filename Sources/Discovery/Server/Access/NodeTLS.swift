@@ -23,6 +23,17 @@ struct NodeTLS: Sendable {
         return validity.problem
     }
 
+    /// Nil if callers find the node's address in the certificate. A node that announces an IP
+    /// address may show a seed's name instead, as pods do.
+    func problem(withAddressOf configuration: Configuration) -> String? {
+        let own = configuration.advertise
+        let seeds = configuration.nodes + configuration.zones.flatMap(\.nodes)
+        let names = [own] + seeds.filter { $0.isName && !own.isName }
+        if names.contains(where: { certificate.isFor($0.host) }) { return nil }
+        return "\(configuration.tls.certificate): the certificate lacks \(own.host), the address "
+            + "of this node (cluster.advertise): issue a certificate for that address"
+    }
+
     private init(_ settings: TLSSettings) throws(TLSProblem) {
         nextCA = [settings.authorities, settings.clientAuthorities].compactMap(Validity.ofNextCA)
             .min { $0.end < $1.end }

@@ -50,9 +50,11 @@ final class Principals: Sendable {
         func isInForce(at now: Int) -> Bool { expires.map { now < $0.start } ?? true }
 
         /// `key`: a packed key of the app, or of an instance of it.
-        func mayWrite(_ key: [UInt8]) -> Bool { write.contains { $0.matches(key) } }
+        func mayWrite(_ key: [UInt8]) -> Bool { mayWrite(key.span) }
+        func mayWrite(_ key: Span<UInt8>) -> Bool { write.contains { $0.matches(key) } }
 
-        func mayRead(_ app: AppKey) -> Bool { readable?.allowsReading(app) ?? true }
+        func mayRead(_ app: AppKey) -> Bool { mayRead(app.packed.span) }
+        func mayRead(_ key: Span<UInt8>) -> Bool { readable?.allowsReading(key) ?? true }
     }
 
     let all: [Principal]
@@ -190,8 +192,7 @@ struct AppPattern: Sendable, Hashable, CustomStringConvertible {
     }
 
     /// `key`: a packed key of an app, or of an instance.
-    func matches(_ key: [UInt8]) -> Bool {
-        let key = key.span
+    func matches(_ key: Span<UInt8>) -> Bool {
         let name = key.extracting(PackedKey.field(1, of: key).range)
         return env.holdsSame(as: key.extracting(PackedKey.field(0, of: key).range))
             && appid.holdsSame(as: name.extracting(first: isPrefix ? appid.count : name.count))
@@ -199,9 +200,10 @@ struct AppPattern: Sendable, Hashable, CustomStringConvertible {
 }
 
 extension [AppPattern] {
+    func allowsReading(_ app: AppKey) -> Bool { allowsReading(app.packed.span) }
+
     /// Every client may read which nodes there are.
-    func allowsReading(_ app: AppKey) -> Bool {
-        contains { $0.matches(app.packed) }
-            || app.packed[app.appid.range].elementsEqual(Node.nodesAppID)
+    fileprivate func allowsReading(_ key: Span<UInt8>) -> Bool {
+        contains { $0.matches(key) } || Node.isNodesApp(key)
     }
 }

@@ -48,7 +48,7 @@ struct ReportFilter: ResponseEncoder {
     private func limited(_ facts: NodeFacts) -> NodeFacts {
         guard let readable else { return facts }
         var facts = facts
-        facts.isReadable = { readable.allowsReading($0) }
+        facts.limit { readable.allowsReading($0) }
         facts.apps.apps.removeAll { !readable.allowsReading($0.app) }
         return facts
     }
@@ -84,5 +84,7 @@ struct ReportFilter: ResponseEncoder {
 
     private func mayRead(_ app: AppKey) -> Bool { readable?.allowsReading(app) ?? true }
 
-    private func mayWrite(_ app: AppKey) -> Bool { writable.contains { $0.matches(app.packed) } }
+    private func mayWrite(_ app: AppKey) -> Bool {
+        writable.contains { $0.matches(app.packed.span) }
+    }
 }

@@ -45,6 +45,7 @@ final class Rights: Sendable {
     private let file: FileWatcher<FileSet<Rules>>
     /// Whether the mode is not `off`. Every request asks this, so it takes no lock.
     private let checks: Atomic<Bool>
+    private let enforces: Atomic<Bool>
     private let refusals = Atomic<UInt64>(0)
 
     /// Throws if the file cannot be read or has a mistake. In the mode `off` it is not read: an
@@ -68,11 +69,13 @@ final class Rights: Sendable {
         self.audit = audit
         file = FileWatcher(FileSet(rules, logger: logger, audit: audit))
         checks = Atomic(rules.value.mode != .off)
+        enforces = Atomic(rules.value.mode == .enforce)
     }
 
     func replace(by rules: FileReading<Rules>) {
         file.update { $0.replace(by: rules) }
         checks.store(rules.value.mode != .off, ordering: .relaxed)
+        enforces.store(rules.value.mode == .enforce, ordering: .relaxed)
     }
 
     var rules: Rules { file.status.value }
@@ -96,7 +99,7 @@ final class Rights: Sendable {
 
     var digest: String { file.status.value.digest }
 
-    var isEnforced: Bool { file.status.value.mode == .enforce }
+    var isEnforced: Bool { enforces.load(ordering: .relaxed) }
 
     /// Whether the dashboard's actions need a token.
     var namesOperators: Bool { isEnforced && principals?.hasOperators == true }

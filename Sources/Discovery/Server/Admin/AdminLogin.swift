@@ -1,6 +1,6 @@
 internal import DiscoveryHTTP
 
-/// Lets only callers with a token use the admin port. An address is not enough here.
+/// Checks the tokens of callers at the admin port. An address is not enough here.
 struct AdminLogin: Sendable {
     enum Need {
         /// Health probes, and the dashboard's files, which have the form for the token.
@@ -12,6 +12,8 @@ struct AdminLogin: Sendable {
 
     let rights: Rights
     let audit: AuditLog
+    /// Whether all pages need a token, and not only those for operators.
+    let isRequired: Bool
 
     /// Stands for a caller without a valid token.
     private static let stranger = Principals.Principal(name: "a stranger", read: [])
@@ -20,33 +22,47 @@ struct AdminLogin: Sendable {
         headers: [(name: "WWW-Authenticate", value: "Bearer")])
     private static let text =
         "send the cluster.token, or the token of a principal with operator = true, as "
-        + "Authorization: Bearer TOKEN. The metrics and the dashboard take any valid token\n"
+        + "Authorization: Bearer TOKEN or in the variable DISCOVERY_TOKEN. "
 
-    /// The principal to whose rights the request is limited; nil if an operator sends it.
+    /// Stands for a caller with the cluster token.
+    private static let node = Principals.Principal(name: "a node or its operator", isOperator: true)
+
+    /// The principal to whose rights the request is limited; nil if it is not limited.
     func viewer(of request: borrowing Request, _ peers: PeerGuard, on loop: EventLoop)
         -> Principals.Principal?
     {
+        guard isRequired, case let sender = sender(of: request, peers, on: loop) else { return nil }
+        return sender.isOperator ? nil : sender
+    }
+
+    func sender(of request: borrowing Request, _ peers: PeerGuard, on loop: EventLoop)
+        -> Principals.Principal
+    {
         guard let token = Token.sent(with: request) else { return Self.stranger }
-        if peers.isClusterToken(token.span) { return nil }
+        if peers.isClusterToken(token.span) { return Self.node }
         guard let principal = rights.principals?.owner(of: token),
             principal.isInForce(at: loop.wallSeconds)
         else { return Self.stranger }
-        return principal.isOperator ? nil : principal
+        return principal
     }
 
     /// Responds and returns true if the request lacks the token that it needs.
     func refuse(_ request: borrowing Request, _ need: Need, _ peers: PeerGuard, on loop: EventLoop)
         -> Bool
     {
-        guard need != .nothing, let viewer = viewer(of: request, peers, on: loop),
-            need == .operatorToken || viewer === Self.stranger
+        guard need != .nothing, case let sender = sender(of: request, peers, on: loop),
+            need == .operatorToken ? !sender.isOperator : sender === Self.stranger
         else { return false }
         if Token.sent(with: request) != nil {
             audit.noteRefusal(
                 "a token was refused at the admin port (from \(request.remoteAddress))",
                 .refusedReads, from: request.source)
         }
-        loop.reply(request.ticket, Self.head, SharedBody(Array(Self.text.utf8)))
+        let other =
+            isRequired
+            ? "The metrics and the dashboard take any valid token"
+            : "A node without a cluster token needs no token on its own machine"
+        loop.reply(request.ticket, Self.head, SharedBody(Array("\(Self.text)\(other)\n".utf8)))
         return true
     }
 }

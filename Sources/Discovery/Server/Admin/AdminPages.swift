@@ -11,10 +11,7 @@ struct AdminPages: Sendable {
     /// How many apps `/metrics/apps` shows.
     let appsMax: Int
     let backup: BackupPage
-    /// Whether only this machine reaches the listener. Then no browser needs a name for it.
-    let isOnLoopback: Bool
-    /// Nil if the port is open to all who reach it.
-    let login: AdminLogin?
+    let login: AdminLogin
     /// Writes `/metrics`, which takes a while where there are many zones, and reads files.
     private let worker = DispatchQueue(label: "discovery.admin", qos: .utility)
 
@@ -47,10 +44,17 @@ struct AdminPages: Sendable {
         _ request: borrowing Request, routeNeed: AdminLogin.Need?, _ peers: PeerGuard,
         on loop: EventLoop
     ) -> Bool {
-        // A stranger's web page does not have the token, whatever name it calls the port by.
-        guard let login else { return refuseForeignHost(request, on: loop) }
+        let page = page(of: request)
+        if !login.isRequired {
+            let isLocal = request.source.scope == .loopback && !request.isProxied
+            // A backup has the secrets of checks, which a node with a token shows only to nodes.
+            let isGuarded =
+                page == .backup
+                ? !isLocal || peers.hasToken : !isLocal && (page == .clients || isReload(request))
+            if !isGuarded { return false }
+        }
         let need: AdminLogin.Need =
-            switch page(of: request) {
+            switch page {
             case .live, .ready: .nothing
             case .metrics, .apps: .anyToken
             case .clients, .backup: .operatorToken
@@ -59,16 +63,8 @@ struct AdminPages: Sendable {
         return login.refuse(request, need, peers, on: loop)
     }
 
-    /// Responds and returns true if the request reads by a name that a stranger may own. Writes are
-    /// checked by their `Origin` instead.
-    private func refuseForeignHost(_ request: borrowing Request, on loop: EventLoop) -> Bool {
-        guard isOnLoopback, request.method == .get || request.method == .head,
-            ![.metrics, .apps, .live, .ready].contains(page(of: request)),
-            WebPages.hasForeignHost(request)
-        else { return false }
-        metrics.services.audit.noteWebPage(request, isWrite: false)
-        WebPages.refuseHost(of: request, on: loop)
-        return true
+    private func isReload(_ request: borrowing Request) -> Bool {
+        request.method == .post && request.withTarget { path, _ in path.holds("/reload") }
     }
 
     private func page(of request: borrowing Request) -> Page? {
@@ -77,7 +73,7 @@ struct AdminPages: Sendable {
     }
 
     func answer(_ request: borrowing Request, _ peers: PeerGuard, on loop: EventLoop) {
-        if request.method == .post, request.withTarget({ path, _ in path.holds("/reload") }) {
+        if isReload(request) {
             if request.withHeader("Origin", { $0 == nil }) {
                 request.markAsWrite()
                 return reload(request.ticket, loop.handle)
@@ -101,11 +97,17 @@ struct AdminPages: Sendable {
             }
         case .apps:
             answerApps(
-                request.ticket, for: login?.viewer(of: request, peers, on: loop), loop.handle)
+                request.ticket, for: login.viewer(of: request, peers, on: loop), loop.handle)
         case .live: reply(request, "ok\n", AdminPages.text, loop)
         case .ready: answerReady(request, loop)
         case .clients: reply(request, busiest, AdminPages.text, loop)
-        case .backup: backup.answer(request.ticket, loop.handle)
+        case .backup:
+            let sender = login.sender(of: request, peers, on: loop)
+            let name = sender.isOperator ? sender.name : "others"
+            login.audit.note(
+                "backup", ["from": request.remoteAddress, "principal": name], .backups,
+                from: request.source)
+            backup.answer(request.ticket, loop.handle)
         case nil:
             let pages = Page.allCases.map(\.rawValue).joined(separator: " ")
             reply(

@@ -15,13 +15,13 @@ final class AuditLog: Sendable {
         case sets
         case moreHosts = "lines with further hosts of sets"
         case drains
+        case backups
         case rules = "traffic orders"
     }
 
     let refusedSenders = RefusedSenders()
     private let complaints = Atomic<UInt64>(0)
     private let nextAddressWarning = Atomic(Int64.min)
-    private let nextHeaderWarning = Atomic(Int64.min)
 
     private struct Share: Hashable {
         let topic: Topic
@@ -123,18 +123,6 @@ final class AuditLog: Sendable {
             \(request.remoteAddress) sends its token as in x:TOKEN@node. The Go SDK then logs the \
             token and keeps calling dead nodes, so live instances may be evicted: use discovery \
             forward instead
-            """)
-    }
-
-    /// Warns, at most once an hour, that secrets are open to whoever poses as a node.
-    func noteOpenHeaders(of request: borrowing Request) {
-        let now = Clocks.now.monotonic
-        if now < Instant(nextHeaderWarning.load(ordering: .relaxed)) { return }
-        nextHeaderWarning.store((now + .hour).nanoseconds, ordering: .relaxed)
-        logger.warning(
-            """
-            \(request.remoteAddress) has registered a check with headers, which every client can \
-            read while the cluster is open: set cluster.token
             """)
     }
 

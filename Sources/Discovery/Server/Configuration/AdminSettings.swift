@@ -18,7 +18,7 @@ struct AdminSettings: Sendable, Equatable {
                 "admin.tls", found: "true",
                 allowed: "false without tls.listen: the admin port takes the certificate of [tls]")
         }
-        if needsToken, admission.token.isEmpty, auth.mode == .off {
+        if needsToken, !admission.hasToken, auth.mode == .off {
             reader.reject(
                 "admin.auth", found: "true",
                 allowed: "false while there is neither a cluster.token nor an ACL file in use: "

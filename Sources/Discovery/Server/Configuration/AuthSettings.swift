@@ -25,12 +25,12 @@ struct AuthSettings: Sendable, Equatable {
                 "auth.file", found: "missing",
                 allowed: "the path of a file that says who may write and read which apps")
         }
-        if mode == .enforce, admission.isOpen {
+        if mode == .enforce, admission.admitsSeeds {
             reader.reject(
                 "auth.mode", found: "\"enforce\"",
                 allowed: "\"off\" or \"report\" while neither cluster.token nor cluster.allow is "
-                    + "set: every caller counts as a node then, and nodes may write everything. "
-                    + "To enforce ACLs, set cluster.token or the variable DISCOVERY_TOKEN")
+                    + "set: any program on a seed's machine may replicate then, whatever the ACLs "
+                    + "say. To enforce them, set cluster.token or the variable DISCOVERY_TOKEN")
         }
     }
 }

@@ -41,6 +41,15 @@ extension Configuration {
         return configuration
     }
 
+    /// Throws if the listeners could not start even on free ports.
+    func checkListeners(in file: String) throws(ConfigurationProblems) {
+        do {
+            try loopConfiguration(nil).checkListeners()
+        } catch {
+            throw ConfigurationProblems("\(file): \(error)")
+        }
+    }
+
     /// For each listener of `loopConfiguration` that speaks HTTP.
     var audiences: [Audience] {
         let roles: [ListenerRole?] = [
@@ -49,6 +58,23 @@ extension Configuration {
         ]
         return roles.compactMap { $0.map(Audience.role) }
             + protocols.ownListeners.map { .protocol($0.index) }
+    }
+
+    /// For each of `audiences`, whether a web page could read it after DNS rebinding, although only
+    /// this machine is meant to. Such a page has neither a certificate nor a token.
+    var localListeners: [Bool] {
+        let isAdminPlain = !adminAccess.usesTLS && !adminAccess.needsToken
+        let roles: [Bool?] = [
+            tls.isOnly ? nil : listen.isLoopback, admin.map { $0.isLoopback && isAdminPlain },
+            tls.listen.map { _ in false },
+        ]
+        return roles.compactMap { $0 } + protocols.ownListeners.map { $0.1.isLoopback }
+    }
+
+    /// The names by which the operator calls this node and its seeds, in lower case.
+    var hostNames: Set<String> {
+        let addresses = [listen, advertise] + nodes + zones.flatMap(\.nodes)
+        return Set((addresses.map(\.host) + [identity.host]).map { $0.lowercased() })
     }
 
     /// Positions in `loopConfiguration`; nil: there is no such listener.

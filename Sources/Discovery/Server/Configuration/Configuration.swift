@@ -64,13 +64,14 @@ struct Configuration: Sendable, Equatable {
     /// answer.
     static let seedsMax = 256
 
+    /// The files with credentials that the node reads.
+    var paths: [String] { admission.paths + auth.paths + tls.paths }
+
     /// One sentence for each setting that is allowed but unwise. Logged as warnings at the start.
     var advice: [String] {
-        let hasOthers = !nodes.isEmpty || zones.contains { !$0.nodes.isEmpty }
         let isExposed = adminAccess.needsToken && !adminAccess.usesTLS && admin?.isLoopback == false
         let exposure = "admin.auth sends tokens over the network in plain text: set admin.tls"
-        return registryAdvice + admission.advice(hasOthers: hasOthers)
-            + (isExposed ? [exposure] : [])
+        return registryAdvice + admission.advice + (isExposed ? [exposure] : [])
     }
 }
 
@@ -132,7 +133,12 @@ extension Configuration {
             for table in file.tables { reader.add(table: table) }
         }
         for entry in flags.entries { reader.override(with: entry) }
-        let isTrial = file == nil && flags.isPlaceless && environment.isPlaceless
+        // A client's variables must not make a laptop's node join. A node that others can reach is
+        // meant to join, and lacks its zone by mistake.
+        let isExposed = flags.listen.flatMap { ServerAddress($0) }?.isLoopback == false
+        let isTrial =
+            file == nil && flags.isPlaceless && environment.isPlaceless
+            && !(isExposed && environment.hasNodes)
         for entry in environment.entries where !isTrial || entry.key != "nodes" {
             reader.fillGap(with: entry)
         }
@@ -143,8 +149,9 @@ extension Configuration {
         var configuration = Configuration(
             reading: &reader, file: file?.path, stateHome: environment.stateHome, machine: machine,
             protocols: protocols)
-        if isTrial { configuration.checks.allowLoopback() }
-        configuration.node.takesHeartbeatsForSigns = !isTrial || !configuration.listen.isLoopback
+        let isLocalTrial = isTrial && configuration.listen.isLoopback
+        if isLocalTrial { configuration.checks.allowLoopback() }
+        configuration.node.takesHeartbeatsForSigns = !isLocalTrial
         reader.rejectUnknown()
         if !reader.problems.isEmpty {
             throw ConfigurationProblems(all: reader.problems)
@@ -207,7 +214,8 @@ extension Configuration {
         readCalls(&reader)
         readCluster(&reader)
         auth = AuthSettings(reading: &reader, admission: admission)
-        admission.trustsLoopback = reader.boolean("auth.trust_loopback", default: true)
+        admission.trustsLoopback = reader.boolean(
+            "auth.trust_loopback", default: auth.mode != .enforce)
         node.isolatesApps = auth.mode == .enforce
         tls = TLSSettings(reading: &reader)
         adminAccess = AdminSettings(reading: &reader, tls: tls, admission: admission, auth: auth)

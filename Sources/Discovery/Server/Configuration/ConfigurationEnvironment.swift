@@ -28,6 +28,8 @@ struct ConfigurationEnvironment: Sendable, Equatable {
 
     var stateHome: String? { StateHome.path { variables[$0] } }
 
+    var hasNodes: Bool { !variables[Self.nodesVariable, default: ""].isEmpty }
+
     var isPlaceless: Bool {
         ["ZONE", "DEPLOY_ENV"].allSatisfy { variables[$0, default: ""].isEmpty }
     }

@@ -47,6 +47,10 @@ package struct ConfigurationProblems: Error, Equatable, CustomStringConvertible 
     package var description: String { all.map(\.description).joined(separator: "\n") }
 }
 
+extension ConfigurationProblems {
+    init(_ refusal: String) { self.init(all: [.refused(refusal)]) }
+}
+
 /// The values that a key allows, in the words of an error.
 enum Rule {
     static let address = "an address like \"10.0.0.1:7171\""

@@ -6,9 +6,10 @@ internal import Glibc
 /// use may still be closed to the node.
 enum FilePermissions {
     static func warnings(about configuration: Configuration) -> [String] {
-        var warnings = (configuration.auth.paths + configuration.tls.paths)
-            .filter { isOnlyForRoot($0, group: S_IRGRP, others: S_IROTH) }
-            .map { "only root may read \($0)" }
+        var warnings = configuration.paths.filter {
+            isOnlyForRoot($0, group: S_IRGRP, others: S_IROTH)
+        }
+        .map { "only root may read \($0)" }
         if let obstacle = obstacle(toWriting: configuration.auditFile) {
             warnings.append("audit.file: \(obstacle)")
         }

@@ -22,7 +22,10 @@ extension Gateway {
         var renewals: [Renewal] = []
         let admission = try follow(decoded, of: request, entry, &renewals, &entered, &batch)
         if !renewals.isEmpty, case .submitted = admission {
-            batch.inputs += renewals.map(Input.heard)
+            for var renewal in renewals {
+                restrict(&renewal, of: request, entry, &entered, batch)
+                batch.inputs.append(.heard(renewal))
+            }
         }
         return admission
     }
@@ -95,13 +98,20 @@ extension Gateway {
         {
             return .postponed
         }
+        if policy.right == .node, !request.wasPostponed,
+            authorizer.peers.mayBeNewSeed(authenticate(request, entry))
+        {
+            context.resolveSeeds()
+            loop.postpone(request.ticket)
+            return .postponed
+        }
         if policy.right != .nothing {
             let caller = try authorize(operation, policy, of: request, entry, &entered, &batch)
             note(&operation, policy, by: caller, of: request, entry)
             try reserve(for: operation, policy, of: request, &entered, &batch)
-        } else if policy.access == .write, context.rights.deniesApps {
-            authorizer.guardRenewal(
-                operation, for: authenticate(request, entry), in: batch, encoder: &entered.encoder)
+        } else if context.rights.isEnforced, case .renew(var renewal) = operation {
+            restrict(&renewal, of: request, entry, &entered, batch)
+            operation = .renew(renewal)
         }
         if case .query(var query) = operation {
             noteRead(query, of: request, entry, at: entered.start, &batch)
@@ -171,9 +181,21 @@ extension Gateway {
             let operation = write.operation(in: &batch)
             _ = try authorize(
                 operation, Policy(of: operation), of: request, entry, &entered, &batch)
-            warnOfOpenHeaders(in: operation, of: request)
         }
         batch.rewind(to: mark)
+    }
+
+    /// Only the registry knows whether a heartbeat comes from the address of its registration.
+    private func restrict(
+        _ renewal: inout Renewal, of request: borrowing Request, _ entry: Router.Entry,
+        _ entered: inout PendingRequest, _ batch: borrowing Batch
+    ) {
+        guard context.rights.isEnforced, let principal = authenticate(request, entry).restricted
+        else { return }
+        let key = batch.bytes.span.extracting(renewal.key.range)
+        if principal.mayWrite(key) { return }
+        renewal.unauthorizedSource = request.clientBits
+        if !principal.mayRead(key) { entered.encoder = Authorizer.hidingInstance(entered.encoder) }
     }
 
     // MARK: Records and budgets
@@ -184,13 +206,13 @@ extension Gateway {
         of request: borrowing Request, _ entry: Router.Entry
     ) {
         if policy.access == .replication {
+            authorizer.peers.noteToken(of: request)
             context.shared.note(request, at: Instant(Int64(clamping: loop.monotonicNanoseconds)))
         }
         guard policy.access == .write else { return }
         if policy.right == .writeApps, caller?.principal != nil, entry.route.warnsOfPassword {
             context.audit.noteTokenInAddress(of: request)
         }
-        warnOfOpenHeaders(in: operation, of: request)
         if policy.isAudited, let caller { audit.begin(operation, by: caller, for: request.ticket) }
         let author = caller?.identity(using: entry.route.protocolName)
         operation.attribute(
@@ -214,13 +236,6 @@ extension Gateway {
         }
     }
 
-    private func warnOfOpenHeaders(in operation: Operation, of request: borrowing Request) {
-        guard case .register(let registration) = operation, !registration.checkHeaders.isEmpty,
-            authorizer.peers.isOpen
-        else { return }
-        context.audit.noteOpenHeaders(of: request)
-    }
-
     private func noteRefusal(_ message: String, of request: borrowing Request) {
         context.audit.noteRefusal(
             "\(message) (from \(request.remoteAddress))", .refusedWrites, from: request.source)
@@ -231,7 +246,7 @@ extension Gateway {
     private func authenticate(_ request: borrowing Request, _ entry: Router.Entry) -> Caller {
         let isAdmin = request.listener == context.adminListener
         if isAdmin,
-            let viewer = context.admin.login?.viewer(of: request, authorizer.peers, on: loop)
+            let viewer = context.admin.login.viewer(of: request, authorizer.peers, on: loop)
         {
             return Caller(viewer: viewer, source: request.source, address: request.remoteAddress)
         }

@@ -18,7 +18,7 @@ final class Gateway {
     /// By the position of the listener.
     private var routers: [Router]
     var authenticator = Authenticator()
-    private(set) var authorizer: Authorizer
+    var authorizer: Authorizer
     var reads = RecentReads()
     var pending = PendingRequests()
     var responder: Responder
@@ -43,7 +43,6 @@ final class Gateway {
 
     /// Takes the settings that can change while the node runs.
     func reconfigure(_ configuration: Configuration) {
-        authorizer.peers = PeerGuard(configuration.admission)
         var changed = context.protocolContext
         changed.wire.pollHold = configuration.wire.pollHold
         changed.wire.limits.appsMax = configuration.wire.limits.appsMax
@@ -55,6 +54,7 @@ final class Gateway {
 
     /// Adds the request's operation to the batch, or responds at once, or postpones the request.
     func receive(_ request: borrowing Request, into batch: inout Batch) {
+        if screening.refusesHost(of: request) { return }
         let isAdmin = request.listener == context.adminListener
         if isAdmin, refusesAdmin(request) { return }
         let (router, method) = (routers[request.listener], request.method)

@@ -15,8 +15,12 @@ struct GatewayContext: Sendable {
     let admin: AdminPages
     /// Its position in the loops' configuration; nil: there is none.
     let adminListener: Int?
-    /// Decides which callers may write as a node does.
+    /// See `Configuration.localListeners` and `hostNames`.
+    let localListeners: [Bool]
+    let hostNames: Set<String>
+    /// Decides which callers may write as a node does, until a loop is given another.
     let peers: PeerGuard
+    let resolveSeeds: @Sendable () -> Void
     let cluster: ClusterIdentity
     let shared: SharedSettings
     /// Decides which clients may write and read which apps.

@@ -10,11 +10,26 @@ final class Screening {
     private let audit: AuditLog
     private let adminListener: Int?
     private let hasLogin: Bool
+    private let localListeners: [Bool]
+    private let hostNames: Set<String>
 
     init(loop: EventLoop, context: GatewayContext) {
         (self.loop, rates) = (loop, context.rates[loop.index])
         (audit, adminListener) = (context.audit, context.adminListener)
-        hasLogin = context.admin.login != nil
+        hasLogin = context.admin.login.isRequired
+        (localListeners, hostNames) = (context.localListeners, context.hostNames)
+    }
+
+    /// Responds and returns true if a port on loopback is called by a name that a stranger may own.
+    @inline(__always)
+    func refusesHost(of request: borrowing Request) -> Bool {
+        guard localListeners[request.listener],
+            WebPages.hasForeignHost(request, ownNames: hostNames), !request.isFromTrustedProxy
+        else { return false }
+        audit.noteWebPage(request, isWrite: false)
+        WebPages.refuseHost(
+            of: request, proxyRemedy: ". List a proxy in httpServer.trusted_proxies", on: loop)
+        return true
     }
 
     /// Returns true if the request was postponed, and throws if it is refused unread.

@@ -71,7 +71,7 @@ final class StreamClient: GRPCStreamHandler {
         let (address, shown) = (stream.remoteAddress, token ?? [])
         var caller = Caller(
             source: stream.source, address: address,
-            isNode: !peers.isOpen && peers.admits(remote: address, token: shown.span))
+            isNode: peers.admits(remote: address, token: shown.span))
         guard let principals, !caller.isNode else { return caller }
         if certified?.among !== principals {
             certified = (principals, Set(principals.certificates.filter(stream.isCertified)))

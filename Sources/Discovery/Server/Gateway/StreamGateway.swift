@@ -23,7 +23,7 @@ final class StreamGateway {
 
     private unowned let loop: EventLoop
     private let context: GatewayContext
-    private var authorizer: Authorizer
+    var authorizer: Authorizer
     private var responder: Responder
     private let lists: WaitingLists
     private var hold: TimeSpan
@@ -55,7 +55,7 @@ final class StreamGateway {
 
     /// Open streams go on, even if their protocol is turned off.
     func reconfigure(_ configuration: Configuration) {
-        (authorizer.peers, hold) = (PeerGuard(configuration.admission), configuration.wire.pollHold)
+        hold = configuration.wire.pollHold
         route(configuration.protocols)
     }
 

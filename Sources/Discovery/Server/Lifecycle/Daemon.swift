@@ -145,10 +145,15 @@ struct Daemon {
             admin: AdminPages(
                 metrics: metrics, appsMax: configuration.metricsAppsMax,
                 backup: BackupPage(queue: queue, store: services.store, memory: memory),
-                isOnLoopback: configuration.admin?.isLoopback ?? false,
-                login: configuration.adminAccess.needsToken
-                    ? AdminLogin(rights: services.rights, audit: services.audit) : nil),
-            adminListener: configuration.adminListener, peers: PeerGuard(configuration.admission),
+                login: AdminLogin(
+                    rights: services.rights, audit: services.audit,
+                    isRequired: configuration.adminAccess.needsToken)),
+            adminListener: configuration.adminListener,
+            localListeners: configuration.localListeners, hostNames: configuration.hostNames,
+            peers: services.peers.status.value,
+            resolveSeeds: {
+                loops[LoopDriver.callingLoop].tell { $0.caller?.refreshNames(isUrgent: true) }
+            },
             cluster: configuration.clusterIdentity,
             shared: services.shared, rights: services.rights, audit: services.audit, memory: memory,
             large: large,
@@ -235,6 +240,7 @@ struct Daemon {
         if let position = configuration.plainListener { listen.port = group.ports[position] }
         var advertise = configuration.advertise
         if advertise.port == 0 { advertise.port = listen.port }
+        context.gateway.peers.known.ownAddress = advertise.description
         var served = listen
         var secure: ServerAddress?
         if let position = configuration.secureListener, var listen = configuration.tls.listen {

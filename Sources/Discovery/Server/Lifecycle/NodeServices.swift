@@ -1,4 +1,5 @@
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The parts of a running node that are made before its registry and its loops.
@@ -8,6 +9,7 @@ struct NodeServices: Sendable {
     let store: StoreWriter
     let audit: AuditLog
     let rights: Rights
+    let peers: FileWatcher<FileSet<PeerGuard>>
     let shared: SharedSettings
     let loss = PacketLoss()
     /// nil: without TLS.
@@ -30,6 +32,9 @@ struct NodeServices: Sendable {
             settings: configuration.store, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
+        let admission = try PeerGuard.read(configuration.admission)
+        admission.value.known.ownAddress = configuration.advertise.description
+        peers = FileWatcher(FileSet(admission, logger: logger, audit: audit))
         shared = SharedSettings(loaded, rights: rights, scheduler: scheduler)
         tls = try NodeTLS.read(configuration.tls, atStart: true).map { [audit] in
             if let problem = $0.value.problem {
@@ -43,8 +48,11 @@ struct NodeServices: Sendable {
         rates = loops.map { _ in RateLimiter(settings: configuration.clients) }
     }
 
-    /// Takes new rights and certificates from their files from now on.
+    /// Takes new tokens, rights and certificates from their files from now on.
     func watchFiles() {
+        peers.start { peers in
+            for loop in loops { loop.tell { $0.take(peers) } }
+        }
         rights.watch()
         tls?.start { tls in
             for loop in loops {
@@ -63,10 +71,12 @@ struct NodeServices: Sendable {
         // Rights and certificates are read even if they stay as they are: the next start needs
         // them.
         let rules = try Rights.read(configuration.auth, replacing: rights.rules)
+        let admission = try PeerGuard.read(configuration.admission, known: peers.status.value.known)
         let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
         // The last step that can fail, and the first that changes something.
         if hasChanged("audit.") { try audit.move(to: configuration.auditFile) }
 
+        peers.update { $0.replace(by: admission) }
         if hasChanged("auth.") { rights.replace(by: rules) }
         if hasChanged("tls."), let certificates { tls?.update { $0.replace(by: certificates) } }
         for loop in loops {

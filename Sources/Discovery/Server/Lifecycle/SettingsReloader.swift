@@ -9,8 +9,8 @@ final class SettingsReloader: Sendable {
     /// limit. Long polls that are open keep their hold time.
     static let changeable: Set<String> = [
         "audit.file", "auth.file", "auth.mode", "auth.trust_loopback", "cluster.allow",
-        "cluster.compare_seconds", "cluster.outbox_max", "cluster.token", "httpClient.dial",
-        "httpClient.keepAlive", "httpServer.timeout", "limits.address_percent",
+        "cluster.compare_seconds", "cluster.outbox_max", "cluster.token", "cluster.token_file",
+        "httpClient.dial", "httpClient.keepAlive", "httpServer.timeout", "limits.address_percent",
         "limits.body_bytes_max", "limits.client_mode", "limits.client_requests_per_second",
         "limits.connections_max", "limits.head_bytes_max", "limits.head_seconds",
         "limits.idle_seconds", "log.level", "polls.apps_per_poll_max", "polls.hold_seconds",
@@ -89,8 +89,8 @@ final class SettingsReloader: Sendable {
         throws(ConfigurationProblems)
     {
         let now = Int(Clocks.wall / 1_000_000_000)
-        guard values["admin.auth"] == "true", new.admission.token.isEmpty,
-            values["cluster.token"] != ""
+        guard values["admin.auth"] == "true", !new.admission.hasToken,
+            services.peers.status.value.hasToken
                 || services.rights.principals?.hasOperatorToken(at: now) == true,
             try Rights.read(new.auth).value.principals?.hasOperatorToken(at: now) != true
         else { return }
@@ -115,10 +115,11 @@ final class SettingsReloader: Sendable {
         var values = Dictionary(loaded.effective.map { ($0.key, $0.value) }) { $1 }
         // `effective` does not show the secret.
         values["cluster.token"] = loaded.configuration.admission.token
-        // The default of this limit follows the number of seeds, which is not a change that the
-        // operator made.
-        let connections = "limits.connections_max"
-        if !loaded.givenKeys.contains(connections) { values[connections] = nil }
+        // These defaults follow other settings, which is not a change that the operator made.
+        for key in ["limits.connections_max", "auth.trust_loopback"]
+        where !loaded.givenKeys.contains(key) {
+            values[key] = nil
+        }
         return values
     }
 }

@@ -1,3 +1,4 @@
+internal import DiscoveryWire
 internal import FoundationEssentials
 internal import Synchronization
 
@@ -44,7 +45,7 @@ enum LogFormat {
             line += "}}".utf8
         }
         line.append(UInt8(ascii: "\n"))
-        return line
+        return Message.escapingControls(line)
     }
 
     /// Like `2026-01-02T03:04:05.678Z`. Moments before 1970 are written as 1970.

@@ -151,8 +151,8 @@ struct NodeLog: Sendable {
             logger.error(
                 """
                 another node does not accept this node in its cluster. If it should: give both the \
-                same env, cluster.name and cluster.token, or add this node's address to \
-                cluster.allow there
+                same env, cluster.name and cluster.token, or add this node's address to the seeds \
+                or to cluster.allow there
                 """, metadata: fields)
         case .notUnderstood(let address, let zone, let reason):
             var fields = fields(address, zone)

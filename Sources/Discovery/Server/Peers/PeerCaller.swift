@@ -9,7 +9,8 @@ internal import Dispatch
 /// is one set of kept-open connections.
 final class PeerCaller {
     private unowned let loop: EventLoop
-    private var headers: [(name: String, value: String)]
+    private let headers: [(name: String, value: String)]
+    var peers: PeerGuard
     private let tls: FileWatcher<FileSet<NodeTLS>>?
     private let loss: PacketLoss
     private let shared: SharedSettings
@@ -23,6 +24,9 @@ final class PeerCaller {
     private var settings: NodeSettings
     private var seeds: Seeds
     private let advertise: ServerAddress
+    /// This node's address among the seeds, by which its peers admit it. On a machine with several
+    /// addresses, the kernel may choose another one for a call.
+    private let seedAddress: String?
     /// The `fetch/all` requests under way, and those that wait until one of them ends. One answer
     /// may take an eighth of the memory, and every bilibili node that is announced is asked.
     private var fetching: Set<UInt64> = []
@@ -43,22 +47,22 @@ final class PeerCaller {
         translator = Translator(configuration.bilibiliNodes, seed: node.rawValue)
         names = PeerNames(loop: loop)
         (settings, advertise) = (configuration.node, configuration.advertise)
+        let isSeed = configuration.nodes.contains(advertise) && !advertise.isLoopback
+        seedAddress = isSeed ? advertise.host : nil
         seeds = Seeds(settings.cluster.configured, own: advertise, in: settings.zone) { _ in [] }
         headers = [
             (name: NodeHeader.name, value: NodeHeader.value(node)),
             (name: "\(ClusterIdentity.header)", value: configuration.clusterIdentity.value),
         ]
-        setToken(configuration.admission.token)
+        peers = services.peers.status.value
+        peers.known.setSeeds(configuredSeeds, addresses: names.known)
     }
 
-    /// Sends this token to other nodes from now on. Empty: none.
-    private func setToken(_ token: String) {
-        headers.removeAll { $0.name == "\(PeerGuard.header)" }
-        if !token.isEmpty { headers.append((name: "\(PeerGuard.header)", value: token)) }
+    private var configuredSeeds: [ServerAddress] {
+        settings.cluster.configured.compactMap { ServerAddress($0.address) }
     }
 
     func reconfigure(_ configuration: Configuration) {
-        setToken(configuration.admission.token)
         let old = exchange(&settings, with: configuration.node)
         // If the zone has changed, the new seeds wait for a restart, as the zone does.
         if settings.zone != old.zone {
@@ -68,10 +72,9 @@ final class PeerCaller {
     }
 
     /// Keeps the addresses of the seeds up to date. To be called about every second.
-    func refreshNames() {
-        for node in settings.cluster.configured {
-            guard let seed = ServerAddress(node.address), seed.isName else { continue }
-            names.refresh(seed.host)
+    func refreshNames(isUrgent: Bool = false) {
+        for seed in configuredSeeds where seed.isName {
+            names.refresh(seed.host, isUrgent: isUrgent)
         }
         names.forgetUnused()
     }
@@ -82,6 +85,7 @@ final class PeerCaller {
     }
 
     private func updateSeeds(isForced: Bool) {
+        peers.known.setSeeds(configuredSeeds, addresses: names.known)
         let new = Seeds(
             settings.cluster.configured, own: advertise, in: settings.zone, addresses: names.known)
         guard exchange(&seeds, with: new) != new || isForced else { return }
@@ -138,6 +142,10 @@ final class PeerCaller {
         let question = PeerReplyReader.Question(request.content)
         let message = PeerRequestWriter.write(request.content)
         var headers = headers
+        let isSeed = seeds.nodes.contains { $0.address == request.address }
+        if let value = peers.credential(for: address, at: hosts + [address.host], isSeed: isSeed) {
+            headers.append((name: "\(PeerGuard.header)", value: value))
+        }
         if let type = message.contentType { headers.append((name: "Content-Type", value: type)) }
         if question == .write {
             // A bilibili node answers a write only after its own peers have answered. It waits 40 s
@@ -161,6 +169,7 @@ final class PeerCaller {
                 ? limits.fetchAllBytesMax : PeerCaller.replyBytesMax)
         (call.headers, call.body, call.resolved) = (headers, message.body, hosts)
         call.countsPackets = true
+        if peers.admitsSeeds { call.source = seedAddress }
         call.stallMilliseconds = Int(clamping: request.timeout / TimeSpan.millisecond)
         if question == .exchange {
             let distance = max(.zero, request.timeout - settings.cluster.callTimeout)

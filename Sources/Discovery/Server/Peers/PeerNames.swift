@@ -41,11 +41,12 @@ final class PeerNames {
         entries[name]?.waiters.append(waiter)
     }
 
-    /// Looks the name up, unless that was done a moment ago.
-    func refresh(_ name: String) {
+    /// Looks the name up, unless that was done a moment ago. An urgent look-up waits only for none
+    /// to be under way.
+    func refresh(_ name: String, isUrgent: Bool = false) {
         let now = loop.monotonicNanoseconds
         entries[name, default: Entry()].lastUse = now
-        guard let due = entries[name]?.due, due <= now else { return }
+        guard let due = entries[name]?.due, due <= now || isUrgent && due != .max else { return }
         entries[name]?.due = .max
         let report: @Sendable (Addresses) -> Void = { [handle = loop.handle] found in
             handle.tell { $0.caller?.resolved(name, found) }

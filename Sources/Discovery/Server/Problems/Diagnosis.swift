@@ -41,6 +41,7 @@ struct Diagnosis {
     private static let storeLagMax = TimeSpan.minute
     /// A step of the shortest warm-up. Responses tell the time in whole seconds.
     private static let clockErrorMax = 10 * TimeSpan.second
+    private static let refusalsMax = 16
     private static let noticeSeconds = 14 * 86_400
 
     private var own: String { members[0].title }
@@ -48,8 +49,8 @@ struct Diagnosis {
     /// The critical ones come first, and among them those of nodes.
     var problems: [Problem] {
         let parts = [
-            readiness, namesakes, members.dropFirst().flatMap(problems(of:)), clocks, store, losses,
-            files, expiries, protections, apps, rules, stranded, maintenances,
+            readiness, namesakes, members.dropFirst().flatMap(problems(of:)), refusals, clocks,
+            store, losses, files, expiries, protections, apps, rules, stranded, maintenances,
         ]
         let all = parts.joined()
         return all.filter { $0.severity == .critical } + all.filter { $0.severity != .critical }
@@ -115,12 +116,11 @@ struct Diagnosis {
         if peer.entry.isRefusing {
             let refusing = Problem(
                 .peerRefusing, name, .critical, blocksRestart: true,
-                "\(name) refuses every message",
-                remedy: "compare cluster.token, the env and the release")
+                "\(name) refuses every message of \(own)",
+                remedy: "make this node its seed, or compare cluster.token, env and release")
             return found + [refusing]
         }
         guard let link = peer.link else { return found }
-        if link.kind != .own { found += refusal(of: peer.title, at: link.address, pair) }
         if link.kind == .own, !link.isSteady {
             let cause = "calls to or from \(name) keep failing"
             let remedy = "check its load and its network"
@@ -152,21 +152,21 @@ struct Diagnosis {
         return found
     }
 
-    /// For a bilibili node; other nodes report a refusal themselves.
-    private func refusal(of name: String, at address: String, _ pair: String) -> [Problem] {
-        guard !process.refusedSenders.isEmpty, let host = ServerAddress(address)?.host else {
-            return []
+    /// A refused bilibili node cannot report that itself, and the cluster lacks its writes.
+    private var refusals: [Problem] {
+        let remedy =
+            "if it is your node, add it to the seeds or to cluster.allow, or compare cluster.token"
+        return process.refusedSenders.sorted().prefix(Self.refusalsMax).map { sender in
+            let peer = members.first { member in
+                guard let link = member.link, link.kind != .own else { return false }
+                return ServerAddress(link.address).flatMap { IPAddress($0.host) }
+                    == IPAddress(sender)
+            }
+            return Problem(
+                .peerRefused, "\(sender) at \(own)", peer == nil ? .warning : .critical,
+                blocksRestart: peer != nil, "\(own) refuses \(peer?.title ?? sender) as a node",
+                remedy: remedy)
         }
-        let remedy = "add the address of that bilibili node to cluster.allow"
-        guard let peer = IPAddress(host) else {
-            let cause = "\(own) refuses the writes of a node, perhaps of \(name)"
-            return [
-                Problem(.peerRefused, pair, .warning, cause, remedy: "see its log, and \(remedy)")
-            ]
-        }
-        guard process.refusedSenders.contains(where: { IPAddress($0) == peer }) else { return [] }
-        let cause = "\(own) refuses the writes of \(name)"
-        return [Problem(.peerRefused, pair, .critical, blocksRestart: true, cause, remedy: remedy)]
     }
 
     /// The clock in the middle counts as right. Of two in the middle, the later one does.
@@ -240,7 +240,7 @@ struct Diagnosis {
                 "\(own) would not start again, because \(cause) \($0.file)", remedy: remedy)
         }
         // A start has nothing to keep, so it would take the credentials that the node now ignores.
-        let credentials = [StartCheck.acls, StartCheck.certificates]
+        let credentials = [StartCheck.tokens, StartCheck.acls, StartCheck.certificates]
         return (obstacle.map { [$0] } ?? [])
             + process.ignoredFiles.filter { $0 != process.startObstacle?.file }.map {
                 Problem(

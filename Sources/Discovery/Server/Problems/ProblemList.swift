@@ -82,6 +82,7 @@ final class ProblemList: Sendable {
         facts.hasRefusedStore = services.store.hasRefusedFile
         facts.isAuditFailing = services.audit.isFailing
         facts.startObstacle = start.flatMap { $0.status }
+        if services.peers.status.hasProblem { facts.ignoredFiles.append(StartCheck.tokens) }
         if rights.hasProblem { facts.ignoredFiles.append(StartCheck.acls) }
         if tls?.hasProblem == true { facts.ignoredFiles.append(StartCheck.certificates) }
         if services.scheduler?.status.problems ?? 0 > 0 { facts.ignoredFiles.append("[scheduler]") }

@@ -12,7 +12,7 @@ struct StartCheck: WatchedSource {
     }
 
     static let pollMilliseconds = 500
-    static let (acls, certificates) = ("auth.file", "[tls]")
+    static let (tokens, acls, certificates) = ("cluster.token_file", "auth.file", "[tls]")
     private static let otherName = "cluster.name, which differs from the name in its store"
 
     private let file: String
@@ -63,11 +63,13 @@ struct StartCheck: WatchedSource {
             {
                 return Obstacle(file: Self.otherName, isDenied: false)
             }
-            named = configuration.auth.paths + configuration.tls.paths
+            named = configuration.paths
             original = original ?? named
             // The next start may have more rights, such as a further group for a new key.
             let added = Set(named).subtracting(original ?? [])
             if added.contains(where: Self.isDenied) { return nil }
+            reading = (Self.tokens, configuration.admission.paths)
+            _ = try configuration.admission.readTokens()
             reading = (Self.acls, configuration.auth.paths)
             _ = try Rights.read(configuration.auth)
             reading = (Self.certificates, configuration.tls.paths)

@@ -165,6 +165,12 @@ final class LoopDriver: LoopDelegate {
     /// Runs the node in this turn, to learn when it is due next.
     func runNode() { deadline = .min }
 
+    func take(_ peers: PeerGuard) {
+        gateway.authorizer.peers = peers
+        streams.authorizer.peers = peers
+        caller?.peers = peers
+    }
+
     /// Takes the settings that can change while the node runs.
     func take(_ configuration: Configuration) {
         gateway.reconfigure(configuration)

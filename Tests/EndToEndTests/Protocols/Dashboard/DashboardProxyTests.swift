@@ -9,8 +9,8 @@ extension SideBySideTests {
     @Suite(.serialized) struct DashboardProxyTests {
         private static let nginx = "/usr/sbin/nginx"
 
-        private func startNode() throws -> NodeProcess {
-            let node = try NodeProcess("[dashboard]\nactions = true\n")
+        private func startNode(_ settings: String = "") throws -> NodeProcess {
+            let node = try NodeProcess("\(settings)\n[dashboard]\nactions = true\n")
             for host in ["h1", "h2"] { try #require(try node.register(host).code == 0) }
             return node
         }
@@ -22,7 +22,7 @@ extension SideBySideTests {
         {
             let (node, folder, port) = (try startNode(), try TemporaryFolder(), try ReservedPort())
             let guide = try ManualPage("docs/guides/monitoring.md").text
-            let location = try #require(guide.firstMatch(of: /location \/discovery.*/)).0
+            let location = try #require(guide.firstMatch(of: /location \/discovery[^}]*\}/)).0
             let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map {
                 "\($0)_temp_path \(folder.path(of: $0));"
             }
@@ -65,7 +65,7 @@ extension SideBySideTests {
         func `a drain passes only from the dashboard's own origin`(
             host: String, origin: String, site: String, code: Int
         ) throws {
-            let node = try startNode()
+            let node = try startNode("httpServer.trusted_proxies = ['127.0.0.1']")
             let form = Form.key("h1", [("seconds", "60"), ("reason", "disk")])
             let reply = try HTTPClient(port: node.adminPort).exchange(
                 "POST /ui/drain HTTP/1.1\r\nHost: \(host)\r\nOrigin: \(origin)\r\n"

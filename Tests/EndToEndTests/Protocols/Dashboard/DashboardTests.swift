@@ -233,7 +233,7 @@ extension SideBySideTests {
             let own = "127.0.0.1:\(node.adminPort)"
             #expect(try drain(node, host: own, origin: "example.com").code == -403)
             #expect(
-                try drain(node, host: "example.com:7172", origin: "example.com:7172").code == -403)
+                try drain(node, host: "example.com:7172", origin: "example.com:7172").status == 403)
             #expect(try drain(node, host: own, origin: own).code == 0)
             // Defect: browsers leave port 80 out, and were refused.
             #expect(try drain(node, host: "127.0.0.1", origin: "127.0.0.1").code == 0)

@@ -17,6 +17,8 @@ struct ClusterStatus {
     private(set) var omittedCount = 0
     /// Whether a problem that forbids a restart may be among the omitted ones.
     private(set) var mayOmitObstacle = false
+    /// Whether a node has shown only the apps that the token may read.
+    private(set) var isLimited = false
 
     /// `count`: how many nodes there should be.
     init(at registry: RegistryConnection, count: Int?) throws(CommandFailure) {
@@ -59,6 +61,7 @@ struct ClusterStatus {
             problems += status.problems.map { ClusterProblem($0, reportedBy: node.name) }
             omittedCount = max(omittedCount, status.moreProblems)
             if status.moreBlocking ?? 0 > 0 { mayOmitObstacle = true }
+            if status.isLimited { isLimited = true }
             for peer in status.nodes.dropFirst() { take(peer) }
             guard let known, known != registeredCount else { return }
             let cause = "\(node.title) knows \(known) nodes instead of \(registeredCount)"

@@ -15,7 +15,8 @@ struct StatusCommand: ClientCommand {
               $ discovery status
 
             EXIT CODES
-              0 no problem   1 a problem   2 refused by the registry   3 no node responds
+              0 no problem   1 a problem   2 refused by the registry
+              3 no node responds, or the token may not read every app
               4 a setting is wrong   64 wrong usage
             """)
 
@@ -34,11 +35,13 @@ struct StatusCommand: ClientCommand {
                     "nodes": .list(status.nodes.map(\.tree)),
                     "problems": .list(status.problems.map(\.tree)),
                     "more_problems": .count(status.omittedCount),
+                    "limited": .boolean(status.isLimited),
                 ]))
         } else {
             try show(status)
         }
         if !status.problems.isEmpty { throw .negative("") }
+        if status.isLimited { throw .inconclusive("") }
     }
 
     private func show(_ status: ClusterStatus) throws(CommandFailure) {
@@ -53,6 +56,10 @@ struct StatusCommand: ClientCommand {
                 + ($0.body.ends.isEmpty ? [] : ["  It ends when \($0.body.ends)."])
         }
         if status.omittedCount > 0 { lines.append("and at least \(status.omittedCount) more") }
+        if status.isLimited {
+            let found = lines.isEmpty ? "no problems among" : "these are the problems of"
+            lines.append("\(found) the nodes and the apps that this token may read")
+        }
         try CommandOutput.show(table.lines + [""] + (lines.isEmpty ? ["no problems"] : lines))
     }
 }

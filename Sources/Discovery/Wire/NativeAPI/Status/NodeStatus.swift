@@ -27,13 +27,14 @@ package struct NodeStatus: Sendable {
     /// The critical ones come first.
     package var problems: [Problem] = []
     private let isFilling: Bool
+    private let isLimited: Bool
 
     /// `name`, `version`: those of the responding node, which is not registered while it joins.
     /// `lastNames`: by address, for the peers that are not registered.
     package init(
         _ facts: NodeFacts, name: String, version: String, lastNames: [String: String] = [:]
     ) {
-        isFilling = !facts.holdsAll
+        (isFilling, isLimited) = (!facts.holdsAll, facts.isLimited)
         var registered: [Substring: Instance] = [:]
         for instance in facts.registered {
             let url = String(decoding: instance.content.unpacked.addrs.first ?? [], as: UTF8.self)
@@ -58,7 +59,7 @@ package struct NodeStatus: Sendable {
         let blocking = problems.indices.filter { problems[$0].blocksRestart }
         let ranked = blocking + problems.indices.filter { !problems[$0].blocksRestart }
         var body = API.Status()
-        body.isFilling = isFilling
+        (body.isFilling, body.isLimited) = (isFilling, isLimited)
         body.nodes = members.map(\.body)
         body.problems = ranked.prefix(Self.problemsMax).sorted().map { API.Problem(problems[$0]) }
         body.moreProblems = problems.count - body.problems.count

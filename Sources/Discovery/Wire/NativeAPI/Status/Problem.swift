@@ -22,17 +22,17 @@ package struct Problem: Equatable, Sendable {
         /// A peer refuses every message.
         /// - Severity: critical
         /// - Forbids a restart: yes
-        /// - Remedy: Compare `cluster.token`, the env and the release.
+        /// - Remedy: Make the node a seed of the peer. Compare `cluster.token`, env and release.
         case peerRefusing = "peer_refusing"
         /// A peer runs a release before 1.6, which may lose records or miss heartbeats.
         /// - Severity: critical
         /// - Forbids a restart: yes
         /// - Remedy: Upgrade the peer to 1.6 or later.
         case peerTooOld = "peer_too_old"
-        /// The node refuses the writes of a bilibili node.
-        /// - Severity: critical, or warning if the peer has a host name
+        /// The node refuses a caller that acts as a node.
+        /// - Severity: critical for a bilibili node among the peers, else warning
         /// - Forbids a restart: if critical
-        /// - Remedy: Add the peer's address to `cluster.allow`.
+        /// - Remedy: Add its address to the seeds or to `cluster.allow`. Compare `cluster.token`.
         case peerRefused = "peer_refused"
         /// Calls to or from a peer have kept failing for 30 s.
         /// - Severity: warning

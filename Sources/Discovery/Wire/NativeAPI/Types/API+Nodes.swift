@@ -25,6 +25,8 @@ extension API {
     package struct Status: JSONRecord {
         /// Whether the node has started empty, and providers may still have to register again.
         package var isFilling = false
+        /// Whether the caller may read only some apps, and so may miss problems.
+        package var isLimited = false
         /// How many of `moreProblems` forbid a restart. Nil if no problem is left out.
         package var moreBlocking: Int?
         /// How many problems are left out.
@@ -37,6 +39,7 @@ extension API {
 
         package mutating func map(_ member: inout JSONMembers) {
             member("filling", &isFilling, .sparse)
+            member("limited", &isLimited, .sparse)
             member("more_blocking", &moreBlocking, .sparse)
             member("more_problems", &moreProblems)
             member("nodes", &nodes)
