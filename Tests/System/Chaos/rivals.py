@@ -1,4 +1,5 @@
-"""Clients whose writes concern the instance of another: by its ID, its port or its override.
+"""Clients whose writes concern the instance of another: by its ID, its port or its override,
+or by passing for a node.
 
 No check of theirs fails and no lease ends, so only those writes can change the instances.
 """
@@ -6,7 +7,7 @@ import contextlib
 import itertools
 
 from agent import AILMENTS
-from cast import NODES, within
+from cast import NODES, SHARED_MACHINES, ip_of, within
 from clock import Clock
 from network import Network
 from plan import Plan
@@ -19,6 +20,7 @@ MOVE_DELAY = 62
 # Seconds between two overrides. Each has an instance of its own.
 OVERRIDE_PERIOD = 5
 HOME = within("a", NODES)
+STRANGER = SHARED_MACHINES[0]
 
 
 def register(connection: Connection, app: str, host: str) -> None:
@@ -65,7 +67,7 @@ class Rivals:
                                    if len(contested(node)) < len(self.instances)]
 
     def play(self) -> None:
-        for part in (self.deregister, self.move, self.override):
+        for part in (self.deregister, self.move, self.override, self.intrude):
             self.clock.spawn(part)
 
     def deregister(self) -> None:
@@ -97,6 +99,16 @@ class Rivals:
                 Connection(second, 1).json("PUT", f"{path}&lastDirtyTimestamp=1")
             if not self.clock.sleep(OVERRIDE_PERIOD):
                 return
+
+    def intrude(self) -> None:
+        """A machine that is no seed replicates an instance. The previous release admits it."""
+        for node in itertools.cycle(self.current):
+            if not self.clock.sleep(1):
+                return
+            with contextlib.suppress(OSError, Refused), self.network.on(STRANGER):
+                Connection(node, 1).native(
+                    "POST", "register", appid=NAMED, zone="a", hostname="stranger", status=1,
+                    addrs=f"http://{ip_of(STRANGER)}:80", replication="true")
 
     def unsettled(self) -> list[str]:
         wanted = {NAMED: ["named.invalid"], MOVER: [OLD_HOST]}

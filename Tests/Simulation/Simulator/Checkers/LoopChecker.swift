@@ -102,7 +102,8 @@ final class LoopChecker: Checker {
             if target.zone != host.zone { toldByZone[holder(host, record.key), default: 0] += 1 }
         }
         switch (call.request, reply.outcome) {
-        case (_, .noAnswer), (_, .unable), (_, .refused): failures[road, default: 0] += 1
+        case (_, .noAnswer), (_, .unable), (_, .refused), (_, .notAdmitted):
+            failures[road, default: 0] += 1
         // Something between the nodes has answered, so the peer counts as unreachable.
         case (.nodes, .answered(let code, _)) where code != 0: failures[road, default: 0] += 1
         case (.exchange(.changes(let changes)), .exchanged(.changes(let reply))):

@@ -107,9 +107,10 @@ struct Network {
     mutating func spoiled(_ request: NodeRequest?) -> PeerAnswer? {
         guard let request, random.chance(garbage) else { return nil }
         let outcome: PeerAnswer.Outcome
-        switch (random.number(0...3), request) {
+        switch (random.number(0...4), request) {
         case (0, _): outcome = .unable("HTTP 503")
         case (1, _): outcome = .refused("HTTP 400")
+        case (2, _): outcome = .notAdmitted("no seed of this node")
         case (_, .exchange): outcome = .exchanged(.same(isComplete: true))
         case (_, .fetchAll):
             outcome = .all(BilibiliHoldings([], skipped: 0, buckets: World.bucketCount))
