@@ -36,7 +36,7 @@ import Testing
         let lasting = [
             "serve", "run", "forward", "kubernetes import", "mirror consul", "mirror eureka",
         ]
-        #expect(Set(others) == Set(lasting + ["xds-bootstrap"]))
+        #expect(Set(others) == Set(lasting + ["init", "xds-bootstrap"]))
     }
 
     @Test func `every command line in the manual has only flags of its command`() throws {

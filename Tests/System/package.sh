@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the Debian package, and installs and starts it in a bare Debian. Does the same with the
-# tarball. Then follows the production guide on three machines with systemd, and boots and shuts
+# tarball. Then follows the production guide on six machines with systemd, and boots and shuts
 # down machines with `forward`. Needs root.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

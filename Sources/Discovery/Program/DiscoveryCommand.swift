@@ -23,8 +23,9 @@ struct DiscoveryCommand: ParsableCommand {
         groupedSubcommands: [
             CommandGroup(
                 name: "Run a node",
-                subcommands: [ServeCommand.self, CheckConfigCommand.self, TokenCommand.self]
-                    + ClientCommands.forNodes)
+                subcommands: [
+                    ServeCommand.self, InitCommand.self, CheckConfigCommand.self, TokenCommand.self,
+                ] + ClientCommands.forNodes)
         ] + ClientCommands.groups,
         hints: [
             "deregister": "cancel", "unregister": "cancel", "remove": "cancel", "delete": "cancel",

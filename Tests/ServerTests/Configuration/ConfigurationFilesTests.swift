@@ -35,9 +35,7 @@ import Testing
     @Test func `there are the files that are known, and no others`() {
         let nodes = (1...5).map { "cluster/node\($0).toml" }
         #expect(
-            Self.files == nodes + [
-                "debian/discovery.toml", "demo/node.toml", "discovery.toml", "production.toml",
-            ])
+            Self.files == nodes + ["debian/discovery.toml", "demo/node.toml", "discovery.toml"])
     }
 
     @Test(arguments: files)
@@ -76,16 +74,7 @@ import Testing
                 node.zones == [
                     RemoteZone(name: others[0].identity.zone, nodes: others.map(\.listen))
                 ])
-            #expect(!node.admission.isOpen, "a cluster to start from warns about nothing")
+            #expect(!node.admission.admitsSeeds)
         }
-    }
-
-    @Test func `the example of a production node is locked down and says where it is`() throws {
-        let node = try load("production.toml", environment: Self.token).configuration
-        #expect(node.tls.isOnly && node.adminAccess.usesTLS && node.adminAccess.needsToken)
-        #expect(node.auth.mode == .enforce && !node.admission.trustsLoopback)
-        #expect(node.nodes.contains(node.advertise))
-        #expect(node.nodes.count == 3)
-        #expect(node.admission.token == Self.token["DISCOVERY_TOKEN"])
     }
 }

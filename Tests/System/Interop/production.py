@@ -1,82 +1,74 @@
-"""Follows docs/guides/production.md on three machines.
+"""Follows docs/guides/production.md.
 
-A comment `<!-- on: MACHINE -->` or `<!-- on: all -->` marks each block that the reader uses. A
-`text` block right after it is the output, which is compared by the rules of guide.py. Two steps
-stand only in the prose: the CA of tls.md, and config/production.toml.
+A comment `<!-- step: NAME -->` marks each block that the reader types on the workstation. A `text`
+block right after it is the output, which is compared by the rules of guide.py.
 """
 import re
-import shlex
 
-from guide import COMMAND, PARTS, Step
+from guide import Step
 from support import ROOT, eventually
 
 PAGE = (ROOT / "docs/guides/production.md").read_text()
-ADDRESSES = dict(re.findall(r"^\| (discovery-\d) \| ([\d.]+) \|$", PAGE, re.M))
-BLOCKS = re.compile(
-    r"<!-- on: (\S+) -->\s*^```sh\n(.*?)^```\s*(?:^```text\n(.*?)^```)?", re.S | re.M)
-PLACEHOLDERS = {
-    "shop-team": "SHOP_TOKEN", "developers": "DEVELOPER_TOKEN", "prometheus": "PROMETHEUS_TOKEN"}
+BLOCKS = re.findall(
+    r"<!-- step: (\S+) -->\s*^```sh\n(.*?)^```\s*(?:^```text\n(.*?)^```)?", PAGE, re.S | re.M)
+ADDRESSES = re.findall(r"10(?:\.\d+){3}", BLOCKS[0][1])
+# The machines that the steps `add` and `replace` bring in, and the machine that dies.
+ADDED, REPLACEMENT, DEAD = "10.1.0.13", "10.2.0.13", "10.2.0.12"
+# What a shell remembers for later commands.
+LASTING = re.compile(r"(?m)^(?:export|\.) .*\n")
 
 
-def configuration(machine):
-    text = (ROOT / "config/production.toml").read_text()
-    own = {"host": machine.name, "advertise": f"{machine.address}:7171"}
-    return re.sub(
-        r"(?m)^(\w+) = .*# per machine$", lambda line: f'{line[1]} = "{own[line[1]]}"', text
-    )
+def follow(workstation, step):
+    """Returns the output. `discovery status` is repeated, as the guide says."""
+    blocks = [Step(text, shown) for name, text, shown in BLOCKS if name == step]
+    assert blocks, f"the guide has no step {step}"
+    output = ""
+    for block in blocks:
+        if block.command.startswith("discovery status"):
+            settle(workstation, len(ADDRESSES))
+        status, printed = workstation.type(block.command)
+        assert block.accepts(status, printed), f"{block.command}prints:\n{printed}"
+        output += printed
+    return output
 
 
-def create_ca(machine):
-    """Follows the first two blocks of the TLS guide, as root."""
-    authority, script, *_ = PARTS.finditer((ROOT / "docs/guides/tls.md").read_text())
-    command = COMMAND.match(authority["session"])[1]
-    save = f"cat >{script['name']} <<'END'\n{script['text']}END\n"
-    commands = shlex.quote(f"{command}\n{save}")
-    run(machine, Step(f"cd /etc/discovery\nsudo sh -ec {commands}\n"))
+def settle(workstation, count):
+    def has_no_problem():
+        status, printed = workstation.type(f"discovery status --count {count}")
+        if status != 0:
+            raise OSError(printed)
+        return True
+
+    eventually(has_no_problem, seconds=90)
 
 
-def run(machine, step):
-    """Returns the output. Commands that wait for the cluster are repeated."""
-    if step.command.startswith(("discovery status", "discovery fetch")):
-        eventually(lambda: step.accepts(*machine.type(step.command)), seconds=40)
-    status, printed = machine.type(step.command)
-    assert step.accepts(status, printed), f"{step.command}prints:\n{printed}"
-    return printed
+def give_token(workstation):
+    return re.search(r"shown only now:\n(\S+)", follow(workstation, "token"))[1]
 
 
-def follow(machines):
-    """Returns the tokens that the guide has made, by the name of their principal."""
-    tokens, compared = {}, 0
-    create_ca(machines[0])
-    for place, text, shown in BLOCKS.findall(PAGE):
-        for name, placeholder in PLACEHOLDERS.items():
-            text = text.replace(placeholder, tokens.get(name, ""))
-        for machine in (each for each in machines if place in ("all", each.name)):
-            if "check-config" in text:
-                machine.configure(configuration(machine))
-            if text == "sudo systemctl restart discovery\n":
-                machine.restart()
-            else:
-                printed = run(machine, Step(text, shown))
-                tokens.update(re.findall(r"the token of (\S+), shown only now:\n(\S+)", printed))
-        compared += bool(shown)
-    assert len(machines) == 3
-    assert compared == PAGE.count("```text")
-    return tokens
-
-
-def renew_certificate(machines):
+def renew_certificates(workstation, machines):
     def certificates():
-        return {machine.type("cat /etc/discovery/node.crt")[1] for machine in machines}
+        return [machine.type("cat /etc/discovery/node.crt")[1] for machine in machines]
 
-    (old,) = certificates()
-    for _, text, _ in BLOCKS.findall(PAGE):
-        if "node.key" in text:
-            run(machines[0], Step(text))
-    (new,) = certificates()
-    assert new != old
-    for machine in machines:
+    old = certificates()
+    follow(workstation, "renew")
+    for machine, new in zip(machines, certificates()):
+        assert new not in old
         eventually(lambda: new in handshake(machine), seconds=20)
+
+
+def rotate_token(workstation, machines):
+    def tokens():
+        return {machine.type("sudo cat /etc/discovery/cluster.token")[1] for machine in machines}
+
+    (old,) = tokens()
+    follow(workstation, "rotate")
+    (new,) = tokens()
+    assert old not in new and len(new.split()) == 1
+    for machine in machines:
+        ask = ("curl -s --cacert /etc/discovery/ca.crt -o /dev/null -w '%{http_code}' "
+               f"https://{machine.address}:7172/clients --oauth2-bearer ")
+        assert [machine.type(ask + token)[1] for token in (old, new)] == ["401", "200"]
 
 
 def handshake(machine):

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from production import ADDRESSES, follow, renew_certificate
+import production
 from support import GATEWAY, Host, Programs, eventually, free_port, get, instances
 
 BASE, PACKAGE = Path(os.environ["SYSTEMD_ROOT"]), Path(os.environ["PACKAGE"])
@@ -81,7 +81,7 @@ class Machine:
         (self.root / "etc/hostname").write_text(name)
         (self.root / "etc/hosts").write_text(f"127.0.0.1 localhost\n{self.address} {name}\n")
         self.network = f"--net=/proc/{Host(programs, folder).holder.pid}/ns/net"
-        self.ip(f"address add {self.address}/24 dev eth0")
+        self.ip(f"address add {self.address}/{24 if address == MANAGED else 14} dev eth0")
         self.boot()
         self.run(f"sudo apt install -y ./{PACKAGE.name}")
         assert self.is_running
@@ -115,12 +115,12 @@ class Machine:
         if not init:
             return 1, "the container has not started"
         script = self.exports + commands
-        self.exports += "".join(re.findall(r"(?m)^export .*\n", commands))
+        self.exports += "".join(production.LASTING.findall(commands))
         result = subprocess.run(
             ["nsenter", "--target", init[-1], "--all", "--root", "--wd", "/usr/sbin/runuser",
              "--login", "ann", "--command", f"bash -ec {shlex.quote(script)}"],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            timeout=60)
+            timeout=180)
         return result.returncode, result.stdout
 
     def run(self, commands):
@@ -172,10 +172,11 @@ def machines(folder, addresses):
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    """Three machines at the end of the guide."""
-    with machines(tmp_path_factory.mktemp("machines"), ADDRESSES) as three:
-        follow(three)
-        yield three
+    """The guide's six machines. The first is the workstation too."""
+    addresses = {f"discovery-{n}": each for n, each in enumerate(production.ADDRESSES, 1)}
+    with machines(tmp_path_factory.mktemp("machines"), addresses) as six:
+        production.follow(six[0], "create")
+        yield six
 
 
 @pytest.fixture
@@ -203,11 +204,14 @@ def node(client, programs):
 
 
 def settle(cluster):
-    eventually(lambda: cluster[0].type("discovery status --count 3")[0] == 0, seconds=90)
+    production.settle(cluster[0], len(cluster))
 
 
-def test_every_node_starts_again_with_a_renewed_key(cluster):
-    renew_certificate(cluster)
+def test_every_node_starts_again_with_new_credentials(cluster):
+    token = production.give_token(cluster[0])
+    production.renew_certificates(cluster[0], cluster)
+    production.rotate_token(cluster[0], cluster)
+    cluster[0].run(f"DISCOVERY_TOKEN={token} discovery cancel shop.cart cart-1 --if-exists")
     settle(cluster)
     for machine in cluster:
         machine.restart()
@@ -261,14 +265,16 @@ def test_forward_is_off_until_it_is_enabled_and_keeps_its_lists(cluster):
     machine, nodes = cluster[1], "curl -si 127.0.0.1:7170/discovery/nodes"
     assert machine.type("systemctl is-enabled discovery-forward")[1] == "disabled\n"
     machine.run(f"""
-        sudo cp /etc/discovery/environment /etc/discovery/forward
-        printf '%s\\n' NODES=https://{machine.address}:7443 DISCOVERY_CA=/etc/discovery/ca.crt \\
-            LISTEN=127.0.0.1:7170 | sudo tee -a /etc/discovery/forward""")
+        scp {cluster[0].address}:cluster/client-sh001.env .
+        sudo install -m 600 client-sh001.env /etc/discovery/forward
+        echo LISTEN=127.0.0.1:7170 | sudo tee -a /etc/discovery/forward""")
     machine.run("sudo systemctl enable --now discovery-forward")
     eventually(lambda: '"zone":"sh001"' in machine.type(nodes)[1])
+    machine.ip("link set eth0 down")
     machine.run("sudo systemctl stop discovery && sudo systemctl restart discovery-forward")
     eventually(lambda: "Age:" in machine.type(nodes)[1])
     assert '"zone":"sh001"' in machine.run(nodes)
+    machine.ip("link set eth0 up")
     machine.restart()
     settle(cluster)
 
@@ -276,14 +282,12 @@ def test_forward_is_off_until_it_is_enabled_and_keeps_its_lists(cluster):
 def test_a_purge_names_what_it_keeps(cluster):
     machine = cluster[2]
     assert int(machine.run("dpkg-query -Wf '${Installed-Size}' discovery")) > 1000
-    text = (machine.root / CONFIGURATION[1:]).read_text()
     machine.run("sudo apt remove -y discovery")
     assert "changed on disk" not in machine.type("systemctl status discovery")[1]
     printed = machine.run("sudo apt purge -y discovery")
     assert "/var/lib/private/discovery is kept" in printed and "/etc/discovery is kept" in printed
     machine.run(f"sudo apt install -y ./{PACKAGE.name}")
-    machine.configure(text)
-    machine.restart()
+    cluster[0].run(f"sh cluster/deploy.sh {machine.address}")
     settle(cluster)
 
 

@@ -81,11 +81,16 @@ extension SettingReader {
         return value
     }
 
+    /// Begins a path that is relative to the configuration file, and not to the working directory.
+    static let besideFile = "{config}/"
+
     /// A place on disk, or "" for none.
     mutating func path(_ key: String, default standard: String = "") -> String {
+        let folder = origin.lastIndex(of: "/").map { String(origin[...$0]) } ?? "./"
         let value = ask(key, default: standard, allowed: Rule.path) { value in
             guard case .string(let text) = value, !text.utf8.contains(0) else { return nil }
-            return text
+            guard text.hasPrefix(Self.besideFile) else { return text }
+            return folder + text.dropFirst(Self.besideFile.count)
         }
         note(key, SettingValue.quoted(value))
         return value
