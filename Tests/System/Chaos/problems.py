@@ -7,6 +7,7 @@ from functools import partial
 from cast import NODES, ip_of
 from clock import Clock
 from history import Effect, Fault, History
+from rivals import STRANGER
 from web import Connection, Refused
 
 LOST = ("peer_unreachable", "peer_unsteady")
@@ -71,7 +72,8 @@ class Problems:
                     self.sightings.append(Sighting(self.clock.now(), each["kind"], each["subject"]))
 
     def remaining(self, excused: Sequence[str]) -> list[str]:
-        """What the nodes still report of nodes."""
+        """What the nodes still report of nodes, apart from the stranger."""
         return [f"{node}: {each['text']}" for node in NODES
                 for each in Connection(node, 1).native("GET", "status")["problems"]
-                if each["kind"] not in (*ABOUT_APPS, *excused)]
+                if each["kind"] not in (*ABOUT_APPS, *excused)
+                and f"refuses {ip_of(STRANGER)} as a node" not in each["text"]]
