@@ -67,7 +67,17 @@ internal import Glibc
             return unsafe range.map { unsafe Bytes(rebasing: head[$0]) }
         case .inList(let list):
             let key = unsafe UnsafeRawPointer(name.utf8Start).assumingMemoryBound(to: CChar.self)
-            return unsafe evhttp_find_header(list, key).map { unsafe Bytes(terminated: $0) }
+            // `evhttp_find_header` makes several calls for each header, whatever its first letter.
+            var next = unsafe list.pointee.tqh_first
+            while let pair = unsafe next?.pointee {
+                if unsafe pair.key.pointee | 0x20 == key.pointee | 0x20,
+                    unsafe evutil_ascii_strcasecmp(pair.key, key) == 0
+                {
+                    return unsafe Bytes(terminated: pair.value)
+                }
+                unsafe next = pair.next.tqe_next
+            }
+            return nil
         }
     }
 

@@ -40,16 +40,23 @@ struct Authenticator {
         return caller
     }
 
+    /// The owner of the request's token, if the connection has shown that token before.
+    func remembered(for request: borrowing Request, among principals: Principals?, at now: Int)
+        -> Principals.Principal?
+    {
+        let slot = request.ticket.slot
+        guard self.principals === principals, known.indices.contains(slot), let last = known[slot],
+            last.principal.isInForce(at: now), Token.isShown(last.credential, by: request)
+        else { return nil }
+        return last.principal
+    }
+
     private mutating func principal(
         of request: borrowing Request, among principals: Principals, at now: Int
     ) -> (Principals.Principal, isTokenIgnored: Bool) {
         if self.principals !== principals { (self.principals, known) = (principals, []) }
+        if let last = remembered(for: request, among: principals, at: now) { return (last, false) }
         let slot = request.ticket.slot
-        if known.indices.contains(slot), let last = known[slot],
-            last.principal.isInForce(at: now), Token.isShown(last.credential, by: request)
-        {
-            return (last.principal, false)
-        }
         let caller = Credentials(request, among: principals)
         let found = principals.principal(caller, at: now)
         let owner = caller.token.flatMap(principals.owner)

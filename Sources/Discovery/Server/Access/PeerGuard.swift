@@ -40,6 +40,7 @@ struct PeerGuard: Sendable {
     }
 
     var hasToken: Bool { !tokens.isEmpty }
+    var admitsAddresses: Bool { !settings.allow.isEmpty }
     var admitsSeeds: Bool { settings.admitsSeeds }
     /// Whether a caller on loopback is an operator.
     var trustsLoopback: Bool { settings.trustsLoopback }

@@ -120,6 +120,12 @@ final class Principals: Sendable {
             isOperator: known.contains(where: \.isOperator))
     }
 
+    /// The principal of every caller without a token; nil if its address or certificate matters.
+    func withoutToken(at now: Int) -> Principal? {
+        guard withAddresses.isEmpty, certificates.isEmpty else { return nil }
+        return others.isInForce(at: now) ? others : strangers
+    }
+
     /// The tables without what their file may vary freely: order, comments and white space. Nodes
     /// of different releases compare it, so a new key must leave it alone unless the key is used.
     var meaning: String {

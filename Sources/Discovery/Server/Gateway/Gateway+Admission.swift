@@ -190,10 +190,12 @@ extension Gateway {
         _ renewal: inout Renewal, of request: borrowing Request, _ entry: Router.Entry,
         _ entered: inout PendingRequest, _ batch: borrowing Batch
     ) {
-        guard context.rights.isEnforced, let principal = authenticate(request, entry).restricted
-        else { return }
+        guard context.rights.isEnforced else { return }
         let key = batch.bytes.span.extracting(renewal.key.range)
-        if principal.mayWrite(key) { return }
+        guard let principal = principal(ofHeartbeat: request, entry), !principal.mayWrite(key)
+        else {
+            return
+        }
         renewal.unauthorizedSource = request.clientBits
         if !principal.mayRead(key) { entered.encoder = Authorizer.hidingInstance(entered.encoder) }
     }
@@ -256,6 +258,22 @@ extension Gateway {
             of: request, token: token,
             isAdmin: isAdmin, peers: authorizer.peers, principals: context.rights.principals,
             at: loop.wallSeconds)
+    }
+
+    /// `Caller.restricted`. Most heartbeats have no token or repeat their connection's token, and a
+    /// whole `Caller` would take a twentieth of their time.
+    private func principal(ofHeartbeat request: borrowing Request, _ entry: Router.Entry)
+        -> Principals.Principal?
+    {
+        var found: Principals.Principal?
+        if entry.route.token == nil, !authorizer.peers.admitsAddresses {
+            let (principals, now) = (context.rights.principals, loop.wallSeconds)
+            found = authenticator.remembered(for: request, among: principals, at: now)
+            if found == nil, Token.credential(of: request) == nil {
+                found = principals?.withoutToken(at: now)
+            }
+        }
+        return found ?? authenticate(request, entry).restricted
     }
 
     private func identity(of request: borrowing Request, _ entry: Router.Entry) -> ClientIdentity {
