@@ -127,7 +127,7 @@ struct CheckedInstance {
     var role: Check.Role { checks[0].role }
     var isImplicit: Bool { role != .declared }
     var hasTTL: Bool { checks.contains { $0.kind == .ttl } }
-    /// Whether the instance's own silence soon shows its end. No other app can pass such a check.
+    /// Whether a missing heartbeat soon shows its end. No other app can pass such a check.
     var hasShortTTL: Bool { checks.contains { $0.kind == .ttl && $0.ttl <= 5 * TimeSpan.minute } }
     var hasProbe: Bool { checks.contains { $0.kind != .ttl } }
 

@@ -34,7 +34,7 @@ struct EurekaSource: MirrorSource {
     private let server: SourceServer
     private let zones: () throws(CommandFailure) -> Set<String>
     private var problems: [String] = []
-    /// Those of the last list, by `digest`.
+    /// The conversions of the last list, by `digest`.
     private var conversions: [UInt64: Conversion] = [:]
     private var delta: Delta?
     /// Nil after a failure.
