@@ -102,15 +102,18 @@ import Testing
         read("a.b", "web-1", "10.0.0.1", at: nodes[1])
         read("", "", "10.0.0.2", at: nodes[1])
         cluster.kill("d3")
+        var (callers, base) = (MachineApps(), CatalogDiff.Base())
         func ask(_ direction: ConsumerQuery.Direction, _ app: String) throws -> [String] {
             let query = ConsumerQuery(direction, of: appKey(app))
             let id = nodes[0].send { id, _ in .requested(id, .consumers(query)) }
             cluster.wait(TimeSpan.second)
-            guard case .consumers(let report, let view)? = nodes[0].take(id) else {
+            guard case .consumers(let report, let view?)? = nodes[0].take(id) else {
                 return ["none"]
             }
             #expect(report.unheard == ["d3"])
-            return report.rows(among: view).rows.map { row in
+            callers.apply(try #require(CatalogDiff(from: base, to: view)))
+            base = CatalogDiff.Base(view)
+            return report.rows(among: callers).rows.map { row in
                 let caller = ["web", "job", "mail"].first { appKey($0) == row.caller } ?? "?"
                 return "\(row.consumer.readsAllApps) \(row.consumer.host) \(caller) \(row.node)"
             }.sorted()

@@ -21,21 +21,6 @@ import Testing
         test.step(batch)
     }
 
-    @Test func `lists of consumers leave a pause between snapshots, which a query ends`() {
-        let test = TestNode()
-        _ = test.register("h1")
-        let query = ConsumerQuery(.consumers, of: appKey("a.b"))
-        func inspect() -> RequestID { test.send { id, _ in .requested(id, .consumers(query)) } }
-        #expect(test.take(inspect()) != nil)
-        let paused = inspect()
-        #expect(test.take(paused) == nil)
-        test.wait(TimeSpan.millisecond)
-        #expect(test.take(paused) != nil)
-        #expect(test.take(inspect()) != nil)
-        let hurried = inspect()
-        #expect(rows(test.take(ask(test))) == 1 && test.take(hurried) != nil)
-    }
-
     private func ask(_ test: TestNode) -> RequestID {
         test.send { id, _ in .requested(id, .query(Query(.everything))) }
     }

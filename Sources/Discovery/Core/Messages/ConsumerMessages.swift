@@ -117,8 +117,8 @@ package struct ConsumerReport: Sendable {
     /// All nodes know the reads since this time.
     package var watchedSince: WallTime { pages.map(\.page.watchedSince).max() ?? time }
 
-    /// Each consumer once, the latest first. Goes through all instances, so it is for an encoder.
-    package func rows(among registry: RegistryView) -> (rows: [Row], isTruncated: Bool) {
+    /// Each consumer once, the latest first.
+    package func rows(among callers: MachineApps) -> (rows: [Row], isTruncated: Bool) {
         var latest: [Consumer: Row] = [:]
         for (node, page) in pages {
             for row in page.rows {
@@ -131,7 +131,6 @@ package struct ConsumerReport: Sendable {
                 latest[row.consumer]?.weightUse = max(row.weightUse, known?.weightUse ?? .ignored)
             }
         }
-        let callers = Callers(of: latest.keys, among: registry)
         var isCut = pages.contains(where: \.page.isTruncated)
         let rows = latest.values.compactMap { row -> Row? in
             let (consumer, apps) = (row.consumer, callers.apps(of: row.consumer))
@@ -151,28 +150,6 @@ package struct ConsumerReport: Sendable {
             Array(rows.prefix(Self.rowsMax)),
             isCut || rows.count > Self.rowsMax
         )
-    }
-}
-
-/// The apps that have an instance with the name or the address of a consumer.
-private struct Callers {
-    private var apps: [UInt64: Set<AppKey>] = [:]
-
-    init(of consumers: some Sequence<Consumer>, among registry: RegistryView) {
-        for consumer in consumers {
-            for name in consumer.machines { apps[name] = [] }
-        }
-        if apps.isEmpty { return }
-        for row in registry.rows {
-            let key = row.instance.key
-            if Evacuations.isInternal(key.packed.span) { continue }
-            Evacuations.forEachMachine(of: key, row.instance.content) { apps[$0]?.insert(key.app) }
-        }
-    }
-
-    /// The name decides if an instance has it, because many machines may share an address.
-    func apps(of consumer: Consumer) -> Set<AppKey> {
-        consumer.machines.lazy.compactMap { apps[$0] }.first { !$0.isEmpty } ?? []
     }
 }
 

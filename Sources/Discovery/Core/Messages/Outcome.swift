@@ -23,8 +23,8 @@ package enum Outcome: Sendable {
     indirect case rules(TrafficListing)
     indirect case events(EventReport)
     indirect case feed(FeedPage)
-    /// The view has all instances, among which the apps of the consumers are found.
-    indirect case consumers(ConsumerReport, RegistryView)
+    /// The apps of the consumers are found in the view of all envs. Nil while a job shares it.
+    indirect case consumers(ConsumerReport, CatalogView?)
     indirect case status(NodeFacts)
     indirect case examined(Examination.Result)
     indirect case inspection(Inspection, EnvView?)

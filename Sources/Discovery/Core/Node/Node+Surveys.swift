@@ -94,7 +94,8 @@ extension Node {
         case .why(let found): respond(to: found, unheard: unheard, in: &step)
         case .consumers(let id, var report):
             report.unheard = unheard
-            watches.respond(to: id, permit: survey.permit) { [report] in .consumers(report, $0) }
+            let view = watches.catalogs.viewOfAllEnvs(of: registry, at: step.now)
+            step.respond(to: id, .consumers(report, view))
         case .splitUpdate(var preview, let latest):
             preview.hasUnreachablePeer = !unheard.isEmpty
             continueUpdate(preview, latestAtPeers: latest, in: &step)

@@ -5,22 +5,12 @@
 /// holds every write that was acknowledged before the request arrived, and many cost as much as
 /// one.
 struct RegistryViewBuilder {
-    struct Request {
-        let id: RequestID
-        /// Makes the outcome for an operator; nil for a query.
-        var outcome: (@Sendable (RegistryView) -> Outcome)?
-        /// See `Batch.places`.
-        var permit: (any Sendable)?
-    }
-
-    /// Some twenty times as long as copying takes.
-    private static let pausePerRow = TimeSpan.millisecond / 1_000
     /// Copying this many takes less than a millisecond.
     private static let rowsPerStepMax = 8_192
 
     /// Requests that wait for the next snapshot, and for the present snapshot.
-    private var waiting: [Request] = []
-    private var served: [Request] = []
+    private var waiting: [RequestID] = []
+    private var served: [RequestID] = []
     private var rows: [RegistryView.Row] = []
     private var unlisted: [RegistryView.Row] = []
     /// The first app whose copy has not begun, and what is left of the app before it.
@@ -28,8 +18,6 @@ struct RegistryViewBuilder {
     private var blocks: [[ZoneGroup.Member]] = []
     /// Counts the snapshots. It begins with the time, so that it grows when a node starts over.
     private var number: Int
-    /// Until when operators alone begin no snapshot. Browsers ask all the time.
-    private var pausedUntil = Instant.min
 
     init(at now: Instant) { number = Int(now.nanoseconds) }
 
@@ -37,16 +25,12 @@ struct RegistryViewBuilder {
     var isIdle: Bool { waiting.isEmpty && served.isEmpty }
 
     @inline(__always)
-    var nextDue: Instant? {
-        if isIdle { return nil }
-        return served.isEmpty && waiting.allSatisfy { $0.outcome != nil } ? pausedUntil : .min
-    }
+    var nextDue: Instant? { isIdle ? nil : .min }
 
-    mutating func request(_ request: Request) { waiting.append(request) }
+    mutating func request(_ id: RequestID) { waiting.append(id) }
 
     /// Copies the next instances, and responds once all have been copied.
     mutating func advance(_ registry: Registry, in step: inout Step) {
-        guard let due = nextDue, due <= step.now else { return }
         if served.isEmpty {
             served = exchange(&waiting, with: [])
             rows.reserveCapacity(registry.instanceCount)
@@ -55,11 +39,8 @@ struct RegistryViewBuilder {
         let view = RegistryView(
             rows: rows, unlisted: unlisted, number: number,
             attachment: registry.makeAttachment?(rows.count))
-        for request in served {
-            step.respond(to: request.id, request.outcome?(view) ?? .everything(view))
-        }
+        for id in served { step.respond(to: id, .everything(view)) }
         (served, rows, unlisted, nextApp, number) = ([], [], [], 0, number + 1)
-        pausedUntil = step.now + view.rows.count * Self.pausePerRow
     }
 
     /// Returns whether all apps are copied.

@@ -200,17 +200,9 @@ struct Watches {
             if case .allCatalogs = query.scope {
                 return .catalog(catalogs.viewOfAllEnvs(of: registry, at: step.now))
             }
-            viewBuilder.request(.init(id: id))
+            viewBuilder.request(id)
             return nil
         }
-    }
-
-    /// The response comes with the next snapshot of everything.
-    mutating func respond(
-        to id: RequestID, permit: (any Sendable)?,
-        with outcome: @escaping @Sendable (RegistryView) -> Outcome
-    ) {
-        viewBuilder.request(.init(id: id, outcome: outcome, permit: permit))
     }
 
     func catalogLatest(of env: [UInt8]) -> Int64 { catalogs.latest(of: env) }

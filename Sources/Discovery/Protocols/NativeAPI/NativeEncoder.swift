@@ -35,6 +35,12 @@ struct NativeEncoder: ResponseEncoder {
             try body.stream { out, spill throws(MemoryShortage) in
                 try RegistryWriter.append(view, as: format, to: &out, spill)
             }
+        case .consumers(let report, let view?):
+            body.lists = BodyCache.of(view.attachment)?.lists
+            return try body.respond(from: CallerList.self, .init(), of: view) { list, body in
+                ResponseWriter.append(report, among: list.callers, to: &body.bytes)
+                return NativeHeads.head(code: 0)
+            }
         default: ResponseWriter.append(outcome, as: format, to: &body.bytes)
         }
         return NativeHeads.head(code: format.code(of: outcome))
@@ -164,4 +170,18 @@ struct PeerEncoder: ResponseEncoder {
     static func == (one: PeerEncoder, other: PeerEncoder) -> Bool { one.id == other.id }
 
     func hash(into hasher: inout Hasher) { hasher.combine(id) }
+}
+
+private struct CallerList: MaterializedList {
+    struct Form: ListForm { var byteCount: Int { 0 } }
+
+    private(set) var callers = MachineApps()
+
+    init(_ form: Form) {}
+
+    var byteCount: Int { callers.byteCount }
+
+    mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory) {
+        callers.apply(diff)
+    }
 }

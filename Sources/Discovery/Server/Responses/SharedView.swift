@@ -12,8 +12,6 @@ enum SharedView {
     case catalog(CatalogView)
     case env(EnvView)
 
-    private static let noRegistry = RegistryView(rows: [])
-
     /// Takes the view out of the outcome, which is then of no use without `outcome(from:)`.
     init?(takingFrom outcome: inout Outcome) {
         switch outcome {
@@ -21,8 +19,8 @@ enum SharedView {
         case .catalog(let view): (self, outcome) = (.catalog(view), .done())
         case .inspection(let inspection, let view?):
             (self, outcome) = (.env(view), .inspection(inspection, nil))
-        case .consumers(let report, let view):
-            (self, outcome) = (.registry(view), .consumers(report, Self.noRegistry))
+        case .consumers(let report, let view?):
+            (self, outcome) = (.catalog(view), .consumers(report, nil))
         default: return nil
         }
     }
@@ -31,7 +29,7 @@ enum SharedView {
         switch (self, rest) {
         case (.env(let view), .inspection(let inspection, _)): .inspection(inspection, view)
         case (.env, _): rest
-        case (.registry(let view), .consumers(let report, _)): .consumers(report, view)
+        case (.catalog(let view), .consumers(let report, _)): .consumers(report, view)
         case (.registry(let view), _): .everything(view)
         case (.catalog(let view), _): .catalog(view)
         }

@@ -9,6 +9,12 @@ package enum ResponseWriter {
     static let dataHead = #"{"code":0,"message":"0","ttl":1,"data":"#
     static let missingHead = #"{"code":-404,"message":"-404","ttl":1,"data":"#
 
+    package static func append(
+        _ report: ConsumerReport, among callers: MachineApps, to out: inout [UInt8]
+    ) {
+        append(data: API.Consumers(report, among: callers), to: &out)
+    }
+
     /// Writes the whole body. A node writes the instances of large outcomes piece by piece instead:
     /// see `parts`, `BalanceWriter` and `RegistryWriter`.
     package static func append(
@@ -48,8 +54,7 @@ package enum ResponseWriter {
         case .rules(let listing): append(data: API.Rules(listing), to: &out)
         case .events(let report): append(data: API.Story(report), to: &out)
         case .feed(let page): append(data: API.EventPage(page), to: &out)
-        case .consumers(let report, let view):
-            append(data: API.Consumers(report, among: view), to: &out)
+        case .consumers(let report, _): append(report, among: MachineApps(), to: &out)
         case .examined(.instances(let instances)): appendAsRegistered(instances, to: &out)
         case .examined(.edit(let key, let before, let after)):
             append(data: API.Edit(of: key, before: before, after: after), to: &out)

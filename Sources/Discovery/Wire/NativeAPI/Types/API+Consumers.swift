@@ -58,8 +58,8 @@ extension API {
 }
 
 extension API.Consumers {
-    init(_ report: ConsumerReport, among view: RegistryView) {
-        let found = report.rows(among: view)
+    init(_ report: ConsumerReport, among callers: MachineApps) {
+        let found = report.rows(among: callers)
         rows = found.0.map(API.Consumer.init)
         isTruncated = found.1
         watchedSince = report.watchedSince
