@@ -19,6 +19,7 @@ struct AppFollower {
     let env: String
     private(set) var apps: [App]
     private var cursor = PollCursor()
+    private var decoder = ListDecoder()
     private var pace = PollPace()
     private var random = SystemRandomNumberGenerator()
     private var (isLost, hasWorked) = (false, false)
@@ -51,7 +52,9 @@ struct AppFollower {
             if isLost { StandardStream.error.write(line: "the registry answers again") }
             (isLost, hasWorked) = (false, true)
             let tree = cursor.expand(response.rawData)
-            let lists: JSONMap<API.App> = try response.decode(response.code == 0 ? tree : .null)
+            let lists = try response.reading { () throws(Rejection) in
+                try decoder.lists(in: response.code == 0 ? tree : .null)
+            }
             if take(lists) { news = (lists, tree) }
             outcome = news == nil ? .noNews : .news
         } catch {

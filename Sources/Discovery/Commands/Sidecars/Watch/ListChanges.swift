@@ -9,34 +9,36 @@ struct ListChanges {
         let hostname: String
     }
 
-    /// The facts that were printed last about each instance, by app.
-    private var told: [String: [Key: String]] = [:]
+    /// The lists that the last lines were about, by app.
+    private var told: [String: API.App] = [:]
 
     /// The changes since the last call.
     mutating func lines(_ apps: JSONMap<API.App>) -> [String] {
         var lines: [String] = []
         for app in apps.entries {
-            let known = told[app.name] ?? [:]
-            let present = ListChanges.instances(of: app)
-            for (key, _) in known where present[key] == nil { lines.append(line("-", key, "")) }
-            for (key, facts) in present where known[key] != facts {
-                lines.append(line(known[key] == nil ? "+" : "~", key, facts))
+            let (old, new) = (told[app.name]?.zones ?? .blank, app.value.zones)
+            for zone in Set((old.entries + new.entries).map(\.name)) {
+                let (before, after) = (old[zone] ?? [], new[zone] ?? [])
+                let (gone, added) = before.differingRange(from: after)
+                let known = Self.facts(of: before[gone], app.name, zone)
+                let present = Self.facts(of: after[added], app.name, zone)
+                for (key, _) in known where present[key] == nil { lines.append(line("-", key, "")) }
+                for (key, facts) in present where known[key] != facts {
+                    lines.append(line(known[key] == nil ? "+" : "~", key, facts))
+                }
             }
-            told[app.name] = present
+            told[app.name] = app.value
         }
         return lines.sorted()
     }
 
-    private static func instances(of app: JSONMap<API.App>.Entry) -> [Key: String] {
-        var instances: [Key: String] = [:]
-        for zone in app.value.zones.entries {
-            for instance in zone.value where instance.isUp {
-                let key = Key(
-                    app: app.name, zone: zone.name, hostname: instance.key.hostname)
-                instances[key] = facts(of: instance)
-            }
+    private static func facts(of instances: ArraySlice<API.Instance>, _ app: String, _ zone: String)
+        -> [Key: String]
+    {
+        let pairs = instances.filter(\.isUp).map {
+            (Key(app: app, zone: zone, hostname: $0.key.hostname), facts(of: $0))
         }
-        return instances
+        return Dictionary(pairs) { $1 }
     }
 
     private static func facts(of instance: API.Instance) -> String {

@@ -59,10 +59,14 @@ struct NodeResponse {
         try decode(try checked().rawData)
     }
 
-    /// A body that cannot be read proves nothing, like one that has not come.
     func decode<Body: JSONCodable>(_ part: JSONTree) throws(CommandFailure) -> Body {
+        try reading { () throws(Rejection) in try Body(json: part) }
+    }
+
+    /// A body that cannot be read proves nothing, like one that has not come.
+    func reading<Body>(_ read: () throws(Rejection) -> Body) throws(CommandFailure) -> Body {
         do throws(Rejection) {
-            return try Body(json: part)
+            return try read()
         } catch {
             throw .inconclusive("\(node): the response cannot be read: \(error.message)")
         }
