@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
+internal import DiscoveryWire
 
 /// The agent's view of the services that were registered through it.
 enum AgentList: ResponseEncoder {
@@ -21,6 +22,13 @@ enum AgentList: ResponseEncoder {
             return (includesOtherZones ? all.filter { $0.zone != zone } : [])
                 + all.filter { $0.zone == zone }
         }
+    }
+
+    /// What an instance adds to a map by ID.
+    private struct Members: InstancePart {
+        let all: [(id: String, bytes: [UInt8])]
+
+        var byteCount: Int { all.reduce(0) { $0 + $1.bytes.capacity + 128 } }
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
@@ -55,11 +63,14 @@ enum AgentList: ResponseEncoder {
             let service = instances.first { $0.key == key }.flatMap(entry)?.service
             return Self.write(service: service, latest, to: &body)
         case .services(let scope, let filter):
-            let services = scope.own(among: instances).compactMap { entry($0)?.service }
-            return Self.write(map: services.map { ($0.id, $0.agentValue) }, filter, to: &body)
+            return Self.write(mapOf: scope.own(among: instances), on: nil, filter, to: &body) {
+                entry($0).map { [($0.service.id, $0.service.agentValue)] } ?? []
+            }
         case .checks(let scope, let filter):
-            let checks = scope.own(among: instances).flatMap { Self.checks($0, entry($0), scope) }
-            return Self.write(map: checks, filter, to: &body)
+            let own = scope.own(among: instances)
+            return Self.write(mapOf: own, on: scope.node.name, filter, to: &body) {
+                Self.checks($0, entry($0), scope)
+            }
         case .health(let key, let scope, let isText):
             let all = health(instances.filter { $0.key == key }, scope)
             return ServiceHealth.write(
@@ -70,11 +81,30 @@ enum AgentList: ResponseEncoder {
         }
     }
 
+    /// `node`: the name that the members show, if they are checks.
     private static func write(
-        map pairs: [(String, ConsulValue)], _ filter: Filter?, to body: inout ResponseBody
+        mapOf instances: [Instance], on node: String?, _ filter: Filter?,
+        to body: inout ResponseBody, members: (Instance) -> [(String, ConsulValue)]
     ) -> ResponseHead {
-        let sieve = Sieve(filter, instanceCount: pairs.count)
-        body.append(.map(Dictionary(pairs) { $1 }.filter { sieve.admits($0.value) }))
+        let sieve = Sieve(filter, instanceCount: instances.count)
+        var byID: [String: [UInt8]] = [:]
+        for instance in instances {
+            let kept = body.parts.part(node, of: instance) {
+                Members(all: members(instance).map { ($0, $1.bytes) })
+            }
+            let admitted = filter.map { _ in members(instance).map { sieve.admits($0.1) } }
+            for (index, (id, bytes)) in kept.all.enumerated() {
+                byID[id] = admitted?[index] ?? true ? bytes : nil
+            }
+        }
+        body.bytes.append("{")
+        for (index, (id, bytes)) in byID.sorted(by: { $0.key < $1.key }).enumerated() {
+            body.bytes.append(index > 0 ? "," : "")
+            body.bytes.append(quoted: id.utf8.span)
+            body.bytes.append(":")
+            body.bytes += bytes
+        }
+        body.bytes.append("}")
         return sieve.refusal(replacing: &body)
             ?? ResponseHead(status: 200, contentType: ConsulList.contentType)
     }
