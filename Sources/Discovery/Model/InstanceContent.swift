@@ -87,6 +87,16 @@ package struct InstanceContent: Equatable, Sendable {
         return (0..<reader.count(in: span)).map { _ in packed.copy(reader.field(of: span)) }
     }
 
+    /// Allocates nothing.
+    package func hasAddress(where isWanted: (Span<UInt8>) -> Bool) -> Bool {
+        let span = packed.span
+        var reader = self.reader
+        for _ in 0..<2 { _ = reader.field(of: span) }
+        for _ in 0..<reader.count(in: span)
+        where isWanted(span.extracting(reader.field(of: span).range)) { return true }
+        return false
+    }
+
     package var region: ArraySlice<UInt8> {
         var reader = self.reader
         return packed[reader.field(of: packed.span).range]
