@@ -133,7 +133,8 @@ import Testing
             checkText(request.rule.reason + request.rule.shares.flatMap(\.zone))
         case .rules(let app): if let app { checkKey(app.packed, 2) }
         case .examine(.edit(let registration)): check(.register(registration), batch)
-        case .examine(.registered(let app)), .examine(.unchecked(let app)): checkKey(app.packed, 2)
+        case .examine(.registered(let app, _)), .examine(.unchecked(let app)):
+            checkKey(app.packed, 2)
         case .nodes, .drains, .status: break
         case .exchange(let exchange): check(exchange)
         case .inspect: Issue.record("no request means that")

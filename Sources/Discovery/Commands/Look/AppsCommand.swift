@@ -26,54 +26,45 @@ struct AppsCommand: ClientCommand {
 
     @OptionGroup var format: OutputOptions
 
-    private struct App {
-        var up = 0
-        var waiting = 0
-        var zones: Set<String> = []
-    }
-
     func carryOut() throws(CommandFailure) {
-        var apps: [[String]: App] = [:]
         let registry = try nodes.connect(seconds: HeldInstances.seconds)
-        for instance in try HeldInstances.all(withNodes: true, at: registry)
-        where instance.key.env == env ?? instance.key.env {
-            var app = apps.removeValue(forKey: [instance.key.appid, instance.key.env]) ?? App()
-            app.zones.insert(instance.key.zone)
-            if instance.isUp { app.up += 1 } else { app.waiting += 1 }
-            apps[[instance.key.appid, instance.key.env]] = app
-        }
-        let sorted = apps.sorted { $0.key.lexicographicallyPrecedes($1.key) }
-        if format.json { try format.show(.list(sorted.map { Self.json($0.key, $0.value) })) }
-        if sorted.isEmpty { throw .negative("no app is registered") }
+        let scope = [("env", env ?? "any"), ("all_envs", "\(env == nil)")]
+        let found = try registry.askIfServed(
+            .search, scope + [("state", "unknown,unreachable"), ("counts", "true")])
+        let apps = try counts(in: found, at: registry)
+            .sorted { ($0.appid, $0.env) < ($1.appid, $1.env) }
+        if format.json { try format.show(apps.tree) }
+        if apps.isEmpty { throw .negative("no app is registered") }
         if format.json { return }
-        let notServing = try listedButNotServing(at: registry)
+        // These instances have status 1, although they are unknown or unreachable.
+        let unsure = try found?.data(JSONMap<API.App>.self).values.flatMap(\.instances) ?? []
+        let notServing = Dictionary(grouping: unsure.filter(\.isUp)) { $0.key.names.prefix(2) }
         var table = TextTable("APP", "ENV", "SERVING", "OTHER", "ZONES")
-        for (place, app) in sorted {
-            let serving = max(0, app.up - notServing[place, default: 0])
+        for app in apps {
+            let serving = max(0, app.up - (notServing[[app.env, app.appid]]?.count ?? 0))
             table.add(
-                place[0], place[1], "\(serving)", "\(app.up + app.waiting - serving)",
-                app.zones.sorted().joined(separator: " "))
+                app.appid, app.env, "\(serving)", "\(app.up + app.waiting - serving)",
+                app.zones.joined(separator: " "))
         }
         try table.show()
     }
 
-    /// How many instances of each app have status 1 although they are unknown or unreachable.
-    private func listedButNotServing(at registry: RegistryConnection) throws(CommandFailure)
-        -> [[String]: Int]
+    /// A node that does not count, such as a bilibili node, has to send all instances.
+    private func counts(in found: NodeResponse?, at registry: RegistryConnection)
+        throws(CommandFailure) -> [API.AppCount]
     {
-        let fields = [("env", "any"), ("all_envs", "true"), ("state", "unknown,unreachable")]
-        guard let response = try registry.askIfServed(.search, fields), response.code == 0 else {
-            return [:]
+        if let found, try found.checked().tree["counts"] != .null {
+            return try found.decode(found.tree["counts"])
         }
-        let listed = try response.data(JSONMap<API.App>.self).values.flatMap(\.instances).filter(
-            \.isUp)
-        return Dictionary(listed.map { ([$0.key.appid, $0.key.env], 1) }, uniquingKeysWith: +)
-    }
-
-    private static func json(_ place: [String], _ app: App) -> JSONTree {
-        .record([
-            "appid": .text(place[0]), "env": .text(place[1]), "up": .count(app.up),
-            "waiting": .count(app.waiting), "zones": .texts(app.zones.sorted()),
-        ])
+        let all = try HeldInstances.all(withNodes: true, at: registry)
+        let wanted = all.filter { $0.key.env == env ?? $0.key.env }
+        return Dictionary(grouping: wanted) { $0.key.names.prefix(2) }.values.map { instances in
+            var app = API.AppCount()
+            (app.appid, app.env) = (instances[0].key.appid, instances[0].key.env)
+            app.up = instances.count(where: \.isUp)
+            app.waiting = instances.count - app.up
+            app.zones = Set(instances.map(\.key.zone)).sorted()
+            return app
+        }
     }
 }

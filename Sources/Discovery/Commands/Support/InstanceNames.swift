@@ -20,10 +20,13 @@ struct InstanceNames {
     {
         (self.given, self.zone) = (given, zone)
         do throws(CommandFailure) {
-            registered = try HeldInstances.of(app, at: registry).map {
-                ($0.key.zone, $0.key.hostname)
+            // Only a hint needs the whole app.
+            for name in given.isEmpty ? [""] : [given, ""] {
+                registered = try HeldInstances.of(app, named: name, at: registry).map {
+                    ($0.key.zone, $0.key.hostname)
+                }
+                if isRegistered { return }
             }
-            if isRegistered { return }
             if registered.isEmpty {
                 app.suggestOthers(at: registry)
             } else {

@@ -1,7 +1,7 @@
 /// What a command asks about one app before it acts. An examination changes nothing.
 package enum Examination: Sendable {
-    /// All instances, also the unlisted ones.
-    case registered(AppKey)
+    /// All instances, also the unlisted ones. A name selects the hostnames `NAME` and `NAME@…`.
+    case registered(AppKey, name: [UInt8] = [])
     /// The listed instances whose probes are not known to have passed since their registration.
     case unchecked(AppKey)
     /// What this registration would make of its instance as an edit.
@@ -21,7 +21,7 @@ package enum Examination: Sendable {
 
     var app: AppKey {
         switch self {
-        case .registered(let app), .unchecked(let app): app
+        case .registered(let app, _), .unchecked(let app): app
         case .edit(let registration): registration.key.app
         }
     }

@@ -6,9 +6,10 @@ extension Node {
         }
         let app = registry.findApp(examination.app.packed.span).map { registry.apps[Int($0)] }
         switch examination {
-        case .registered:
+        case .registered(_, let name):
             let listed = app?.zones.flatMap(\.members).map(\.instance) ?? []
-            return .examined(.instances(listed + (app.map { Array($0.unlisted.values) } ?? [])))
+            let all = listed + (app.map { Array($0.unlisted.values) } ?? [])
+            return .examined(.instances(name.isEmpty ? all : all.filter { $0.key.isNamed(name) }))
         case .unchecked:
             let unchecked = checks.unchecked(among: app?.zones.flatMap(\.members) ?? [], in: step)
             return .examined(.instances(unchecked))
@@ -71,5 +72,13 @@ extension Node {
                     + "the change on the machine that has registered the instance")
         }
         return nil
+    }
+}
+
+extension InstanceKey {
+    fileprivate func isNamed(_ name: [UInt8]) -> Bool {
+        let own = packed.span.extracting(hostname.range)
+        return name.holdsSame(as: own.extracting(first: name.count))
+            && (own.count == name.count || own[name.count] == UInt8(ascii: "@"))
     }
 }

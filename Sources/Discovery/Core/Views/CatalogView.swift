@@ -4,9 +4,15 @@ package final class CatalogView: Sendable {
         package let key: AppKey
         let zones: [ZoneGroup]
         var schedule: ZoneSchedule?
-        var unlisted: [InstanceKey: Instance] = [:]
+        package internal(set) var unlisted: [InstanceKey: Instance] = [:]
 
         package var byteCount: Int { zones.reduce(0) { $0 + $1.byteCount } }
+
+        /// The zones of all instances, also the unlisted ones. A zone may occur several times.
+        package var zoneNames: [ArraySlice<UInt8>] {
+            let keys = zones.compactMap { $0.blocks.first?.first?.instance.key } + unlisted.keys
+            return keys.map { $0.packed[$0.zone.range] }
+        }
 
         /// The instances of every status, sorted by zone and hostname.
         package var instances: [Instance] { zones.flatMap { $0.members.map(\.instance) } }

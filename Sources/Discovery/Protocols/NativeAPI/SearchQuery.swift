@@ -19,6 +19,7 @@ struct SearchQuery: ResponseEncoder {
             var query = SearchQuery()
             query.search.appids = Set(
                 try parameters.names("appid", countMax: context.wire.limits.appsMax))
+            query.search.hasCounts = parameters.text("counts") == "true"
             query.search.zone = parameters.text("zone").map { Array($0.utf8) }
             query.search.version = parameters.text("version").map { Array($0.utf8) }
             if let address = parameters.text("address") { query.search.require(address: address) }

@@ -16,11 +16,12 @@ enum HeldInstances {
             .flatMap { $0.name == ClusterNode.app && !withNodes ? [] : $0.value }
     }
 
-    /// The instances of one app, as their clients have registered them.
-    static func of(_ app: API.AppName, at registry: RegistryConnection) throws(CommandFailure)
-        -> [API.Instance]
+    /// The instances of one app, as their clients have registered them. With a hostname or an
+    /// ID, the node may leave the other instances out.
+    static func of(_ app: API.AppName, named name: String = "", at registry: RegistryConnection)
+        throws(CommandFailure) -> [API.Instance]
     {
-        if let response = try registry.askIfServed(.registered, app.fields) {
+        if let response = try registry.askIfServed(.registered, app.fields + [("hostname", name)]) {
             return try response.data()
         }
         // A bilibili node has only the listed form.

@@ -98,7 +98,9 @@ package struct RequestReader: ~Copyable {
         case .rules: return (.rules(try appOfRules()), .plain)
         case .status: return (.status, .plain)
         case .edit: return (try edit(), .plain)
-        case .registered: return (.examine(.registered(try requiredApp())), .plain)
+        case .registered:
+            let name = array(try fields.optional(.hostname, limits))
+            return (.examine(.registered(try requiredApp(), name: name)), .plain)
         case .unchecked: return (.examine(.unchecked(try requiredApp())), .plain)
         case .search, .imported: throw Rejection("this route has a reader of its own")
         case .exchange: return (.exchange(try ExchangeReader.exchange(body, limits)), .plain)

@@ -8,6 +8,8 @@ package struct InstanceSearch: Hashable, Sendable {
     package var zone: [UInt8]?
     package var version: [UInt8]?
     package var states = Set(InstanceState.allCases)
+    /// Whether the response also counts all instances of each app.
+    package var hasCounts = false
     /// In lower case, and without brackets.
     private var host: [UInt8]?
     private var port: UInt16?
@@ -45,11 +47,11 @@ package struct InstanceSearch: Hashable, Sendable {
             version?.elementsEqual(instance.content.effectiveVersion) ?? true
         else { return false }
         guard let host else { return true }
-        return instance.content.unpacked.addrs.contains { url in
-            let own = url[URLParts.Layout(url.span).host]
-            return own.count == host.count
-                && own.lazy.map { $0.lowercased }.elementsEqual(host)
-                && (port == nil || URLParts(url)?.port == port)
+        return instance.content.hasAddress { url in
+            let own = url.extracting(URLParts.Layout(url).host)
+            guard own.count == host.count else { return false }
+            for index in own.indices where own[index].lowercased != host[index] { return false }
+            return port == nil || URLParts(url.copied)?.port == port
         }
     }
 
@@ -78,6 +80,20 @@ package struct InstanceSearch: Hashable, Sendable {
         }
         out.append(#"},"not_serving":["#)
         out += notServing
-        out.append("]}")
+        out.append("]")
+        if hasCounts { out.append(#","counts":"# + view.apps.map(API.AppCount.init).tree.json) }
+        out.append("}")
+    }
+}
+
+extension API.AppCount {
+    fileprivate init(_ app: CatalogView.App) {
+        self.init()
+        let (key, listed) = (app.key, app.instances)
+        appid = String(decoding: key.packed[key.appid.range], as: UTF8.self)
+        env = String(decoding: key.packed[key.env.range], as: UTF8.self)
+        up = listed.count { $0.status == .up }
+        waiting = listed.count - up + app.unlisted.count
+        zones = Set(app.zoneNames.map { String(decoding: $0, as: UTF8.self) }).sorted()
     }
 }

@@ -93,6 +93,26 @@ extension API {
         package var instances: [Instance] { zones.values.flatMap(\.self) }
     }
 
+    /// How many instances an app has, by status. Unlisted instances count as waiting.
+    package struct AppCount: JSONRecord {
+        package var appid = ""
+        package var env = ""
+        package var up = 0
+        package var waiting = 0
+        /// Sorted.
+        package var zones: [String] = []
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("appid", &appid)
+            member("env", &env)
+            member("up", &up)
+            member("waiting", &waiting)
+            member("zones", &zones)
+        }
+    }
+
     /// Why an instance is not serving. `ViewWriter` writes this form.
     package struct NotServing: JSONRecord {
         package var appid = ""
