@@ -1,3 +1,4 @@
+import DiscoveryShared
 import Testing
 
 @testable import DiscoveryServer

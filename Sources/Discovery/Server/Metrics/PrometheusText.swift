@@ -1,3 +1,5 @@
+internal import DiscoveryShared
+
 /// Builds the text exposition format of Prometheus, version 0.0.4.
 ///
 /// A family gets its HELP and TYPE lines once, however often it is added to. Families are written
