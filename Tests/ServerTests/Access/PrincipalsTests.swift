@@ -160,7 +160,8 @@ import Testing
         ("prod/shop.api", "prod", "shop.api", true), ("prod/shop.api", "prod", "shop.api2", false),
         ("prod/shop.*", "prod", "shop.api", true), ("prod/shop.*", "prod", "shop", false),
         ("prod/shop.*", "dev", "shop.api", false), ("prod/*", "prod", "anything", true),
-        ("prod/*", "prod2", "anything", false),
+        ("prod/*", "prod2", "anything", false), ("bench-*/*", "bench-1f", "app-0", true),
+        ("bench-*/*", "bench", "app-0", false), ("bench-*/*", "prod", "bench-1f", false),
     ])
     func `a right is about one app, or about all whose name begins so`(
         _ row: (pattern: String, env: String, appid: String, matches: Bool)
@@ -172,7 +173,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "", "*", "shop", "prod/", "/shop", "prod/sh*p", "prod/**", "p*/shop", "a/b c",
+        "", "*", "shop", "prod/", "/shop", "prod/sh*p", "prod/**", "p*/shop", "a/b c", "p*/*",
     ])
     func `other patterns are refused`(_ pattern: String) { #expect(AppPattern(pattern) == nil) }
 

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// The content of the file that `auth.file` names. The file says which callers may write and read
 /// which apps.
@@ -171,16 +172,18 @@ private func text(_ items: [some CustomStringConvertible]) -> String {
 }
 
 /// The apps that a right is about: `prod/shop.api` is one app, `prod/shop.*` and `prod/*` are all
-/// whose name begins so.
+/// whose name begins so. `bench-*/*` is the envs of all load tests, each of which has a new name.
 struct AppPattern: Sendable, Hashable, CustomStringConvertible {
     let description: String
     let env: [UInt8]
     private let appid: [UInt8]
     private let isPrefix: Bool
+    private let isForLoadTests: Bool
 
     /// Nil unless there is an env, a slash and an appid, and a star at the end only.
     init?(_ text: String) {
-        let stars = text.utf8.count { $0 == UInt8(ascii: "*") }
+        isForLoadTests = text == "bench-*/*"
+        let stars = text.utf8.count { $0 == UInt8(ascii: "*") } - (isForLoadTests ? 1 : 0)
         isPrefix = text.hasSuffix("*")
         guard stars == (isPrefix ? 1 : 0), let slash = text.firstIndex(of: "/"),
             slash > text.startIndex, text.index(after: slash) < text.endIndex,
@@ -194,14 +197,19 @@ struct AppPattern: Sendable, Hashable, CustomStringConvertible {
 
     /// The pattern without its env; nil if that is another.
     func scope(in env: [UInt8]) -> [UInt8]? {
-        env == self.env ? appid + (isPrefix ? [UInt8(ascii: "*")] : []) : nil
+        covers(env.span) ? appid + (isPrefix ? [UInt8(ascii: "*")] : []) : nil
     }
 
     /// `key`: a packed key of an app, or of an instance.
     func matches(_ key: Span<UInt8>) -> Bool {
         let name = key.extracting(PackedKey.field(1, of: key).range)
-        return env.holdsSame(as: key.extracting(PackedKey.field(0, of: key).range))
+        return covers(key.extracting(PackedKey.field(0, of: key).range))
             && appid.holdsSame(as: name.extracting(first: isPrefix ? appid.count : name.count))
+    }
+
+    private func covers(_ env: Span<UInt8>) -> Bool {
+        guard isForLoadTests else { return self.env.holdsSame(as: env) }
+        return env.extracting(first: "bench-".utf8.count).holds("bench-")
     }
 }
 
