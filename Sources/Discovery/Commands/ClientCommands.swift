@@ -4,7 +4,7 @@ package import DiscoveryCommandLine
 package enum ClientCommands {
     /// The commands that belong beside `serve`.
     package static let forNodes: [any ParsableCommand.Type] = [
-        ReloadCommand.self, UpgradeCheckCommand.self,
+        ReloadCommand.self, UpgradeCheckCommand.self, BenchCommand.self,
     ]
 
     package static let groups = [

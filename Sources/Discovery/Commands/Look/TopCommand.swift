@@ -57,7 +57,7 @@ struct TopCommand: ClientCommand {
         let isLive = !once && !format.json && isatty(STDOUT_FILENO) == 1
         var before = look(addresses, caller)
         while true {
-            Clocks.sleep(for: once ? .second : interval.milliseconds * TimeSpan.millisecond)
+            Clocks.sleep(for: once ? .second : interval.span)
             let now = look(addresses, caller)
             let view = TopView(before: before, now: now)
             let text = format.json ? view.tree.json : view.lines.joined(separator: "\n")

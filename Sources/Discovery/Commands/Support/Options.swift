@@ -68,7 +68,7 @@ struct NodeOptions: ParsableArguments {
 
 extension RegistryConnection {
     /// The zone of the node that answers.
-    fileprivate func nearestZone(_ seconds: Int?) throws(CommandFailure) -> String {
+    func nearestZone(_ seconds: Int?) throws(CommandFailure) -> String {
         try ask(.nodes, seconds: seconds).data([API.Node].self).first?.zone ?? ""
     }
 }

@@ -29,6 +29,7 @@ struct TimeArgument: ExpressibleByArgument {
 
     var defaultValueDescription: String { DurationText.text(milliseconds: milliseconds) }
     var seconds: String { "\(milliseconds / 1_000)" }
+    var span: TimeSpan { milliseconds * TimeSpan.millisecond }
 
     /// Throws a usage error if the time is out of range.
     func check(_ flag: String, in range: ClosedRange<Int>) throws {

@@ -7,10 +7,13 @@ internal import Glibc
 
     /// Without epoll, a change of the watched sockets costs no system call, but each wait takes
     /// time for every socket. nil if descriptors or memory have run out.
-    init?(usesEpoll: Bool = true) {
+    init?(usesEpoll: Bool = true, hasPreciseTimers: Bool = false) {
         guard let config = unsafe event_config_new() else { return nil }
         defer { unsafe event_config_free(config) }
         if !usesEpoll { unsafe event_config_avoid_method(config, "epoll") }
+        if hasPreciseTimers {
+            unsafe event_config_set_flag(config, Int32(EVENT_BASE_FLAG_PRECISE_TIMER.rawValue))
+        }
         // One thread owns the base, so libevent's locks would be pure overhead.
         unsafe event_config_set_flag(config, Int32(EVENT_BASE_FLAG_NOLOCK.rawValue))
         // A socket may change several times in a turn what it waits for. With this flag that costs

@@ -87,7 +87,8 @@ internal import Glibc
         (limits, proxies) = (configuration.limits, configuration.proxies)
         self.handle = handle
         let failure = LoopError("start a loop", "out of memory or file descriptors")
-        guard let base = EventBase(), let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
+        guard let base = EventBase(hasPreciseTimers: configuration.hasPreciseTimers),
+            let idleTime = base.commonTime(seconds: limits.idleSecondsMax)
         else { throw failure }
         (self.base, self.idleTime) = (base, idleTime)
         switch configuration.engine {
@@ -100,6 +101,18 @@ internal import Glibc
     }
 
     deinit { unsafe inbox.deallocate() }
+
+    /// A loop that only makes calls, for a thread that takes each `turn` itself and is punctual to
+    /// the microsecond. The loop lasts until the process ends.
+    package static func forThisThread() throws(LoopError) -> EventLoop {
+        signal(SIGPIPE, SIG_IGN)
+        var configuration = LoopConfiguration(listeners: [])
+        configuration.hasPreciseTimers = true
+        let handle = LoopHandle(index: 0)
+        let loop = try EventLoop(handle, configuration, GroupState([handle]))
+        _ = try loop.start([])
+        return loop
+    }
 
     /// Binds the listeners, and returns their ports.
     func start(_ addresses: [ListenerConfiguration]) throws(LoopError) -> [UInt16] {
@@ -131,7 +144,7 @@ internal import Glibc
     // MARK: The turn
 
     /// Waits for events, and takes one whole turn.
-    func turn() {
+    package func turn() {
         handleEvents()
         if !handshakes.isEmpty {
             for connection in handshakes.takeTurn() { connection.shakeHands() }

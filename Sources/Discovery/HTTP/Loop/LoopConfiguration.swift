@@ -10,6 +10,8 @@ package struct LoopConfiguration: Sendable {
     /// The memory for evhttp's connections, besides `memory`. While it is full, new connections
     /// take the direct engine.
     package var evhttpBytesMax = Int.max
+    /// Costs a system call in each turn. Otherwise a timer may be some milliseconds late.
+    var hasPreciseTimers = false
 
     package init(listeners: [ListenerConfiguration], limits: HTTPLimits = HTTPLimits()) {
         self.listeners = listeners

@@ -7,8 +7,11 @@ struct ChildProgram {
     let id: pid_t
 
     /// Starts the program, which is looked for in `PATH`. No signal is blocked there, whatever this
-    /// program blocks.
-    init(_ arguments: [String]) throws(CommandFailure) {
+    /// program blocks. `variables` replace the environment. `files`: the descriptors that become
+    /// the program's standard streams.
+    init(_ arguments: [String], variables: [String]? = nil, files: [Int32: Int32] = [:])
+        throws(CommandFailure)
+    {
         // If this program was started with SIGCHLD ignored, it could not wait for a child.
         signal(SIGCHLD, SIG_DFL)
         guard let name = arguments.first else { throw .broken("give the program to run after --") }
@@ -24,11 +27,20 @@ struct ChildProgram {
         unsafe posix_spawnattr_setsigdefault(&attributes, &standard)
         unsafe posix_spawnattr_setflags(
             &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-        var words = unsafe arguments.map { unsafe strdup($0) }
-        unsafe words.append(nil)
-        defer { unsafe words.forEach { unsafe free($0) } }
+        var actions = unsafe posix_spawn_file_actions_t()
+        unsafe posix_spawn_file_actions_init(&actions)
+        defer { _ = unsafe posix_spawn_file_actions_destroy(&actions) }
+        for (stream, file) in files {
+            unsafe posix_spawn_file_actions_adddup2(&actions, file, stream)
+        }
+        let words = unsafe arguments.map { unsafe strdup($0) } + [nil]
+        let settings = unsafe (variables ?? []).map { unsafe strdup($0) } + [nil]
+        defer { unsafe (words + settings).forEach { unsafe free($0) } }
         var id: pid_t = 0
-        let code = unsafe posix_spawnp(&id, name, nil, &attributes, words, environ)
+        let code =
+            unsafe variables == nil
+            ? posix_spawnp(&id, name, &actions, &attributes, words, environ)
+            : posix_spawnp(&id, name, &actions, &attributes, words, settings)
         guard code == 0 else {
             errno = code
             throw .broken("\(name): cannot be started: \(TextFileError.lastOfSystem)")

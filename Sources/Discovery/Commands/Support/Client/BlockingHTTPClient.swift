@@ -29,19 +29,19 @@ final class BlockingHTTPClient: Sendable {
         group.join()
     }
 
-    /// `adjust` adds headers and a body.
-    func call(
+    /// A call with the credentials. `adjust` adds headers and a body.
+    func request(
         _ method: Method, _ target: String, at node: ServerAddress, milliseconds: Int,
         bytesMax: Int,
         adjust: (inout OutgoingCall) -> Void = { _ in }
-    ) -> CallOutcome {
+    ) -> OutgoingCall {
         let present = credentials.present
         var call = OutgoingCall(
             method, node.path + target, at: CallAddress(node, present.authorities, aliases: names),
             timeoutMilliseconds: milliseconds, replyBytesMax: bytesMax)
         if !present.token.isEmpty { call.headers = [("Discovery-Token", present.token)] }
         adjust(&call)
-        return send(call)
+        return call
     }
 
     /// Adds no credentials, so the call may go to a server that is no node.

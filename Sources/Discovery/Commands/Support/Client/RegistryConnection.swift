@@ -95,8 +95,8 @@ final class RegistryConnection: Sendable {
             do throws(CommandFailure) {
                 let time = try deadline.share(
                     of: seconds, among: max(1, first.count - index), hold: hold ?? 0)
-                let outcome = call(route, fields(node), at: node, milliseconds: time, hold: hold)
-                let response = try NodeResponse(outcome, to: route, of: node)
+                let call = request(route, fields(node), at: node, milliseconds: time, hold: hold)
+                let response = try NodeResponse(client.send(call), to: route, of: node)
                 if Failover<ServerAddress>.isFinal(code: response.code) {
                     if !nodes.contains(node) { prefer(node) }
                     return response
@@ -147,13 +147,13 @@ final class RegistryConnection: Sendable {
         }
     }
 
-    private func call(
+    func request(
         _ route: Route, _ fields: NameValuePairs, at node: ServerAddress, milliseconds: Int,
         hold: Int?
-    ) -> CallOutcome {
+    ) -> OutgoingCall {
         let form = FormText.join(fields)
         let query = route.isPost || form.isEmpty ? "" : "?\(form)"
-        return client.call(
+        return client.request(
             route.isPost ? .post : .get, route.path + query, at: node, milliseconds: milliseconds,
             bytesMax: Self.replyBytesMax
         ) { call in
@@ -198,13 +198,14 @@ final class RegistryConnection: Sendable {
     }
 
     private func listNodes(at node: ServerAddress, sendsToken: Bool) -> (NodeStatement, [UInt8])? {
-        let outcome = client.call(
+        let call = client.request(
             .get, LearntNodes.target, at: node, milliseconds: 1_500, bytesMax: 1 << 24
         ) { call in
             if !sendsToken { call.headers = [] }
             call.headers += [("\(NodeStatement.header)", "1"), ("User-Agent", CommandAgent.name)]
         }
-        guard case .success(let reply) = outcome, let text = reply.header(NodeStatement.header)
+        guard case .success(let reply) = client.send(call),
+            let text = reply.header(NodeStatement.header)
         else { return nil }
         let statement = NodeStatement(text: text)
         return statement.isWaiting ? nil : (statement, reply.body)
@@ -226,7 +227,8 @@ final class RegistryConnection: Sendable {
         bytesMax: Int
     ) throws(CommandFailure) -> [UInt8] {
         let time = try deadline.share(of: seconds)
-        switch client.call(method, path, at: address, milliseconds: time, bytesMax: bytesMax) {
+        let call = client.request(method, path, at: address, milliseconds: time, bytesMax: bytesMax)
+        switch client.send(call) {
         case .failure(let failure):
             throw .inconclusive("\(address): \(failure.explanation(at: address))")
         case .success(let reply) where reply.status == 200: return reply.body
