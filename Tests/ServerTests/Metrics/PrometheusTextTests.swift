@@ -114,6 +114,16 @@ import Testing
         #expect(first.cumulative[2].count == 3)
     }
 
+    @Test func `a percentile is at most one step above its sample`() {
+        var histogram = Histogram<706>()
+        for rank in Int64(1)...1_000 { histogram.record(nanoseconds: rank * 10_007) }
+        for rank in UInt64(1)...1_000 {
+            let (sample, found) = (rank * 10_007, histogram.nanoseconds(atPermille: rank))
+            #expect(found >= sample && found <= sample + sample / 32)
+        }
+        #expect(histogram.nanoseconds(atPermille: 1_000) == 10_007_000)
+    }
+
     @Test func `a sum that is full stays full`() {
         var histogram = LatencyHistogram()
         for _ in 0..<3 { histogram.record(nanoseconds: .max) }

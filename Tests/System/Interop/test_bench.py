@@ -200,7 +200,7 @@ def test_a_faulty_list_fails(programs, tmp_path, edit, reason):
 
 
 def test_a_refusal_for_memory_stops_the_run(programs, tmp_path):
-    node = start_node(programs, tmp_path, "limits.memory_megabytes = 64")
+    node = start_node(programs, tmp_path, "limits.memory_megabytes = 64\nstore.folder = 'none'")
     with pytest.raises(AssertionError):
         for number in range(2_000):
             register(node, "big", number, "http://big.invalid", "dev", "sh001", {"x": "x" * 50_000})
