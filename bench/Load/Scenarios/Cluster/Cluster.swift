@@ -1,4 +1,4 @@
-import BenchLatencies
+import BenchSupport
 import Glibc
 
 /// Nodes of one zone that know each other.
@@ -62,7 +62,6 @@ struct Cluster {
 /// Scenarios of several nodes of one zone.
 extension Bench {
     private static let perApp = 20
-    private static let writesPerSecond = 1_000.0
     private static let visibleNanosecondsMax = 10e6
     private static let replicationRatioMax = 1.5
     private static let startSecondsMax = 1.0
@@ -74,25 +73,40 @@ extension Bench {
         [try visibility(), try replication(), try startFromPeer()]
     }
 
-    /// How long until a new app shows at all nodes, while new instances are written to all in turn.
+    /// How long a change takes to reach a consumer at each node, as `discovery bench` measures it.
     private func visibility() throws -> Row {
         let cluster = try Cluster(launcher)
-        let seconds = options.smoke ? 0.5 : 10
-        var probes = try Probes(cluster.nodes)
-        let histogram = try probes.run(seconds: seconds, writesPerSecond: Self.writesPerSecond)
-        try cluster.settle()
-        for node in cluster.nodes { try verify(Probes.churn, holds: Self.perApp, in: node) }
+        let nodes = cluster.nodes.map { "127.0.0.1:\($0.port)" }.joined(separator: ",")
+        let common =
+            "bench --json --server \(nodes) --instances 400 --for \(options.smoke ? 1 : 10)s"
+            + " --heartbeat-p99 10s --heartbeat-max 10s --change-p99 10s --change-max 10s"
+        // The first run only writes. A replacement is two writes.
+        let runs = try [(options.smoke ? 10 : 450, 0), (options.smoke ? 10 : 50, 60)].map {
+            let words = "\(common) --changes \($0) --consumers \($1)".split(separator: " ")
+            let launch = Server.Launch(
+                name: "bench", arguments: [options.server] + words.map(String.init))
+            let output = try TemporaryFile()
+            return (try Server.spawn(launch, output: output.descriptor), output)
+        }
+        var report: [UInt8] = []
+        for (process, output) in runs {
+            var status: Int32 = 0
+            let hasPassed = unsafe bench_reap(process, 60_000, &status) == 1 && status == 0
+            report = contents(of: output.path)
+            if !hasPassed { throw BenchError(String(decoding: report, as: UTF8.self)) }
+        }
+        // The members are sorted, so the percentiles of changes come before those of heartbeats.
+        let times = ["p50", "p99", "p99.9"].compactMap { report.number(after: "\"\($0)\":") }
+            .map { Double($0) * 1e3 }
+        guard times.count == 3 else { throw BenchError("discovery bench gave no percentiles") }
         try cluster.stop()
-        guard histogram.totalCount > 0 else { throw BenchError("no change showed in time") }
-        let tail = Double(histogram.valueAtPercentile(99))
         return Row(
-            what: "change visible on all \(Cluster.nodeCount) nodes of a zone",
+            what: "change visible on the \(Cluster.nodeCount) nodes of a zone",
             reach: "p99 <= 10 ms under 1,000 writes/s",
-            measured: "p99 \(duration(tail)) of \(histogram.totalCount) changes, under"
-                + " \(Int(Double(probes.writes) / seconds)) writes/s"
+            measured: "p99 \(duration(times[1]))"
                 + (launcher.cores.fit(servers: Cluster.nodeCount) ? "" : "; nodes on one core"),
-            latency: percentiles(histogram),
-            verdict: tail <= Self.visibleNanosecondsMax ? .reached : .missed)
+            latency: times.map(duration).joined(separator: ", "),
+            verdict: times[1] <= Self.visibleNanosecondsMax ? .reached : .missed)
     }
 
     /// CPU of all nodes per renewal against that of a node alone. Three nodes that do not know each
