@@ -96,7 +96,7 @@ def test_a_fleet_passes_over_tls_with_a_token_and_other_tokens_fail(programs, tm
     code, verdict, report = run("tester")
     assert (code, verdict) == (0, "pass")
     assert report["heartbeats"]["count"] in range(50, 55)
-    assert report["replacements"] == {"count": 20, "per_second": 10}
+    assert report["replacements"]["count"] == 20
     for name in ["heartbeat", "change"]:
         times = report[f"{name}_microseconds"]
         assert 0 < times["p50"] <= times["p99"] <= times["max"]
@@ -126,6 +126,14 @@ def test_a_stop_of_two_seconds_is_blamed_on_the_stopped_side(programs, tmp_path,
     # A quarter of all heartbeats were due in the first second of the stop.
     assert report["heartbeats"]["count"] >= 2_000
     assert report["heartbeat_microseconds"]["p90"] > 1_000_000
+
+
+def test_a_pace_that_nobody_can_keep_does_not_pass_and_is_not_reported(programs):
+    code, _, report = result(start(
+        programs, [], "--instances", "2000", "--renew-every", "10ms", "--for", "500ms",
+        "--heartbeat-p99", "1ms", "--heartbeat-max", "1ms", "--change-max", "2s"))
+    assert code in [1, 3]
+    assert report["heartbeats"]["per_second"] < 2 * report["heartbeats"]["count"]
 
 
 def test_clients_are_spread_and_a_node_without_its_peers_fails(programs, tmp_path):

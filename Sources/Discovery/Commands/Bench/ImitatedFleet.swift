@@ -30,6 +30,7 @@ final class ImitatedFleet {
     /// The first so many apps have the consumers and the changes.
     let watchedCount: Int
     private(set) var heartbeats = BenchHistogram()
+    private(set) var lastHeartbeat = Instant.longAgo
     /// The times from a change to each of its consumers.
     private(set) var deliveries = BenchHistogram()
     private(set) var pollCount = 0
@@ -109,7 +110,8 @@ final class ImitatedFleet {
         let provider = provider(at: place)
         client.send(client.request(.renew, fields(of: provider), at: node(of: provider))) {
             [self] response throws(CommandFailure) in
-            heartbeats.record(nanoseconds: (LoadClient.now - due).nanoseconds)
+            lastHeartbeat = LoadClient.now
+            heartbeats.record(nanoseconds: (lastHeartbeat - due).nanoseconds)
             // The instance may have been replaced meanwhile.
             if case .failure(.refused(-404, _)) = response,
                 !apps[provider.app].serials.contains(provider.serial)

@@ -89,9 +89,11 @@ final class LoadTest {
             return isFree ? min(heartbeats.due, changes.due) : now + .second
         }
         report.busyPercent = client.busyPercent
-        report.add("heartbeats", Int(fleet.heartbeats.count), in: plan.duration)
-        report.add("polls", fleet.pollCount, in: plan.duration)
-        report.add("replacements", changes.takenCount / 2, in: plan.duration)
+        // A backlog lengthens the run, and so lowers its rates.
+        let length = max(end, fleet.lastHeartbeat) - heartbeats.start
+        report.add("heartbeats", Int(fleet.heartbeats.count), in: length)
+        report.add("polls", fleet.pollCount, in: length)
+        report.add("replacements", changes.takenCount / 2, in: length)
         if client.pendingCount > 0 {
             let text = "\(many(client.pendingCount, "request")) had no response at the end"
             report.findings.append(finding(text, after: patience))
