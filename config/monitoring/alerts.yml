@@ -20,9 +20,10 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Prometheus knows no node of the cluster {{ $labels.cluster }}"
-      # Covers all that `discovery status` shows, and takes its severity from the metric.
+      # Covers what `discovery status` shows, and takes its severity from the metric. Every node
+      # reports a broken app, so those problems are left to the rules with the label app.
       - alert: DiscoveryProblem
-        expr: discovery_problems > 0
+        expr: discovery_problems{kind!~"app_.*"} > 0
         for: 2m
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.kind }}; discovery status says what to do"
@@ -39,32 +40,38 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "no node gives Prometheus /metrics/apps, so no alert for an app can fire"
-      # The next two rules need a job that scrapes /metrics/apps. With max, one node that is cut off
-      # raises no alert.
+      # The next three rules need a job that scrapes /metrics/apps, and at most one of them fires for
+      # an app. With max, one node that is cut off raises no alert. The envs bench-* are load tests.
       - alert: DiscoveryAppDown
         expr: >-
-          max by (cluster, env, app) (discovery_app_instances{state="serving"}) == 0 and
-          sum by (cluster, env, app) (discovery_app_consumers) > 0
+          max by (cluster, env, app) (discovery_app_instances{state="serving",env!~"bench-.*"}) == 0
+          and on (cluster, env, app) (discovery_app_consumers > 0 or
+          discovery_app_instances{state=~"failing|unreachable"} > 0)
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.env }}/{{ $labels.app }}: it has consumers, and no serving instance"
+          summary: >-
+            {{ $labels.env }}/{{ $labels.app }}: no instance is serving, and it has consumers or
+            failed instances
       # Eureka's clients and Envoy's wildcard read all apps, so they are consumers of no single app.
       # This rule also fires for a day after an app was retired.
       - alert: DiscoveryAppEmpty
         expr: >-
-          max by (cluster, env, app) (discovery_app_instances{state="serving"}) == 0 unless
-          sum by (cluster, env, app) (discovery_app_consumers) > 0
+          max by (cluster, env, app) (discovery_app_instances{state="serving",env!~"bench-.*"}) == 0
+          unless on (cluster, env, app) (discovery_app_consumers > 0 or
+          discovery_app_instances{state=~"failing|unreachable"} > 0)
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.env }}/{{ $labels.app }}: no instance is serving"
-      - alert: DiscoveryInstancesCrash
-        expr: discovery_instances_critical > 0
-        for: 10m
+      - alert: DiscoveryAppDegraded
+        expr: >-
+          max by (cluster, env, app) (discovery_app_instances{state="serving",env!~"bench-.*"}) > 0
+          and on (cluster, env, app) discovery_app_instances{state=~"failing|unreachable"} > 0
+        for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: instances keep crashing, or fail their checks"
+          summary: "{{ $labels.env }}/{{ $labels.app }}: instances are failing or unreachable"
       - alert: DiscoveryChecksNotMade
         expr: >-
           increase(discovery_check_runs_total{result="skipped"}[10m]) > 0 or
@@ -91,7 +98,7 @@ groups:
         expr: >-
           (sum by (cluster, instance, env) (discovery_instances) or
           0 * sum by (cluster, instance, env) (discovery_instances offset 10m))
-          < 0.8 * sum by (cluster, instance, env) (discovery_instances offset 10m)
+          < 0.8 * sum by (cluster, instance, env) (discovery_instances{env!~"bench-.*"} offset 10m)
           and on (cluster, instance) up{job="discovery"} == 1
         for: 1m
         labels: { severity: warning }

@@ -15,8 +15,8 @@ ALERTS = ROOT / "config/monitoring/alerts.yml"
 @pytest.mark.parametrize("alert, series, values, fires", [
     ("DiscoveryZoneSpills", 'discovery_apps_spilling{zone="a"}', "1+0x20", True),
     ("DiscoveryZoneSpills", 'discovery_apps_spilling{zone="a"}', "0+0x20", False),
-    ("DiscoveryProblem", 'discovery_problems{kind="app_failing_open"}', "0+0x9 2+0x10", True),
-    ("DiscoveryProblem", 'discovery_problems{kind="app_failing_open"}', "0+0x14 2 0", False),
+    ("DiscoveryProblem", 'discovery_problems{kind="mass_timeout"}', "0+0x9 2+0x10", True),
+    ("DiscoveryProblem", 'discovery_problems{kind="mass_timeout"}', "0+0x14 2 0", False),
     ("DiscoveryNoTargets", 'up{job="discovery"}', "1+0x20", False),
     ("DiscoveryNoTargets", 'up{job="discovery"}', "1 1 stale", True),
     ("DiscoveryNoTargets", 'up{job="discovery",cluster="a"}', "1 1 stale", True),
@@ -60,6 +60,36 @@ def test_the_alerts_for_an_app(tmp_path, serving, consumers, alert):
     series['discovery_app_consumers{env="e",app="a",instance="0"}'] = consumers
     for name in ["DiscoveryAppDown", "DiscoveryAppEmpty"]:
         judge(tmp_path, name, series, name == alert)
+
+
+@pytest.mark.parametrize("env, serving, consumers, problem, alert", [
+    ("e", 0, 1, "app_down", "DiscoveryAppDown"),
+    ("e", 0, 0, "app_down", "DiscoveryAppDown"),
+    ("e", 1, 1, "app_degraded", "DiscoveryAppDegraded"),
+    ("e", 1, 1, "app_failing_open", "DiscoveryAppDegraded"),
+    ("bench-1", 0, 1, "app_down", None)])
+def test_one_broken_app_fires_one_alert_with_its_name(
+        tmp_path, env, serving, consumers, problem, alert):
+    series = {}
+    for node in range(3):
+        app = f'env="{env}",app="a",instance="{node}"'
+        series |= {
+            f'up{{job="discovery",instance="{node}"}}': 1,
+            f'discovery_problems{{kind="{problem}",severity="critical",instance="{node}"}}': 1,
+            f'discovery_instances_critical{{instance="{node}"}}': 4,
+            f'discovery_app_instances{{{app},state="serving"}}': serving,
+            f'discovery_app_instances{{{app},state="failing"}}': 4,
+            f"discovery_app_consumers{{{app}}}": consumers}
+    evaluate(
+        tmp_path, {name: f"{value}+0x20" for name, value in series.items()},
+        "count by (alertname, app) (ALERTS)", [f'{{alertname="{alert}",app="a"}}'] * bool(alert))
+
+
+@pytest.mark.parametrize("env, fires", [("prod", True), ("bench-1", False)])
+def test_the_end_of_a_load_test_is_no_loss_of_instances(tmp_path, env, fires):
+    judge(tmp_path, "DiscoveryLostInstances", {
+        'up{job="discovery",instance="1"}': "1+0x20",
+        f'discovery_instances{{env="{env}",instance="1"}}': "500+0x9 0+0x10"}, fires)
 
 
 @pytest.mark.parametrize("alert, series, sound, broken", [
@@ -122,12 +152,18 @@ def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs, tmp
 
 
 def judge(tmp_path, alert, series, fires):
+    firing = f'count(ALERTS{{alertstate="firing", alertname="{alert}"}})'
+    evaluate(tmp_path, series, firing, ["{}"] * fires)
+
+
+def evaluate(tmp_path, series, expression, labels):
+    """After a quarter of an hour, the expression must be 1 for exactly these sets of labels."""
     (tmp_path / "test.yml").write_text(yaml.safe_dump({
         "rule_files": [str(ALERTS)],
         "tests": [{
             "interval": "1m",
             "input_series": [{"series": name, "values": values} for name, values in series.items()],
             "promql_expr_test": [{
-                "expr": f'count(ALERTS{{alertstate="firing", alertname="{alert}"}})',
-                "eval_time": "15m", "exp_samples": [{"labels": "{}", "value": 1}] * fires}]}]}))
+                "expr": expression, "eval_time": "15m",
+                "exp_samples": [{"labels": each, "value": 1} for each in labels]}]}]}))
     subprocess.run(["promtool", "test", "rules", tmp_path / "test.yml"], check=True)
