@@ -147,7 +147,8 @@ struct PeerEncoder: ResponseEncoder {
             headers: [status, NativeHeads.trace] + identity)
         notReady = ResponseHead(
             status: 200, contentType: ResponseHead.json,
-            headers: [NativeHeads.status(Refusal.notReady.code), NativeHeads.trace] + identity)
+            headers: [NativeHeads.status(Refusal.notReady.code), NativeHeads.trace] + identity,
+            code: .outcome(Refusal.notReady.code))
         exchanged = ResponseHead(
             status: 200, contentType: PeerRequestWriter.exchangeType, headers: [status] + identity)
     }

@@ -39,7 +39,7 @@ extension Gateway {
         case .inBuffer(let own):
             guard let head = head(endingWith: own, request) else { return }
             let body = responder.buffer
-            loop.reply(request.ticket, stated(head, for: request.audience), body.span)
+            loop.reply(request.ticket, sent(head, to: request), body.span)
             count(head, for: request)
         case .shared(let response) where loop.sendsAtOnce(response.body):
             send(response, to: request, in: outcome.flow(of: response.body))
@@ -79,8 +79,15 @@ extension Gateway {
         _ response: Response, to request: PendingRequest, in flow: @autoclosure () -> Flow? = nil
     ) {
         guard let head = head(endingWith: response.head, request) else { return }
-        loop.reply(request.ticket, stated(head, for: request.audience), response.body, in: flow())
+        loop.reply(request.ticket, sent(head, to: request), response.body, in: flow())
         count(head, for: request)
+    }
+
+    @inline(__always)
+    private func sent(_ head: ResponseHead, to request: borrowing PendingRequest) -> ReplyHead {
+        let http = stated(head, for: request.audience)
+        guard request.prefersStatus, case .outcome(let code) = head.code else { return http }
+        return http.showing(code: code)
     }
 
     /// Nil if the request goes on with another operation.

@@ -71,6 +71,7 @@ final class Gateway {
                 start: request.wasPostponed ? pending.start(inSlotOf: ticket) ?? now : now,
                 encoder: entry.route.encoder)
             entered.logsRefusal = entry.route.logsRefusals
+            entered.prefersStatus = request.prefersStatus
             entered.audience = audience(of: request, entry)
             let mark = batch.mark
             do throws(Rejection) {

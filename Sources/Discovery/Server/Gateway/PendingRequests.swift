@@ -15,6 +15,7 @@ struct PendingRequest {
     var waitStart: UInt64?
     var acceptsGzip = false
     var logsRefusal = false
+    var prefersStatus = false
     /// Nil unless the client has asked for a `NodeStatement`.
     var audience: StatementAudience?
     var sequel: Sequel?

@@ -48,6 +48,8 @@ extension AgentRequest {
         if hasToken, api is ConsulForwarding, query["token"] != nil {
             self = setting("token", to: nil)
         }
+        // The agent reads and remembers native responses with HTTP 200; see `Forwarder.respond`.
+        if route != nil { self.headers["Prefer"] = nil }
         // Lists travel packed, also if the client gets them plain.
         if method == .get, request.acceptsGzip || (api as? EurekaForwarding)?.isDelta != true {
             self.headers["Accept-Encoding"] = "gzip"

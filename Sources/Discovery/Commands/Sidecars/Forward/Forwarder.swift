@@ -8,6 +8,7 @@ final class Forwarder: LoopDelegate {
     private struct Client {
         let ticket: Ticket
         let acceptsGzip: Bool
+        let prefersStatus: Bool
     }
 
     private unowned let loop: EventLoop
@@ -70,7 +71,9 @@ final class Forwarder: LoopDelegate {
             return loop.reply(request.ticket, Self.unavailable, SharedBody(cause))
         }
         if forwarded.isWrite { request.markAsWrite() }
-        let client = Client(ticket: request.ticket, acceptsGzip: request.acceptsGzip)
+        let client = Client(
+            ticket: request.ticket, acceptsGzip: request.acceptsGzip,
+            prefersStatus: request.prefersStatus)
         run { step in
             let id = agent.receive(forwarded, in: &step)
             (clients[id], ids[client.ticket]) = (client, id)
@@ -156,9 +159,10 @@ final class Forwarder: LoopDelegate {
             let cause = "the node's gzip is broken, or too large for the memory that is left"
             return loop.reply(client.ticket, Self.unavailable, SharedBody(cause))
         }
-        let head = ReplyHead(
+        var head = ReplyHead(
             status: response.status, reason: response.status == 200 ? "OK" : "", contentType: "",
             headers: response.headers.fields)
+        if client.prefersStatus, let code = response.code { head = head.showing(code: code) }
         loop.reply(
             client.ticket, response.isPacked && !unpacks ? ReplyHead(gzipped: head) : head, body)
     }
