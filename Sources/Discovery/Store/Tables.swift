@@ -28,6 +28,8 @@ final class Tables {
     private var hasJournal = false
     /// The size of the rows and events that were appended since the last fold.
     private var journalBytes = 0
+    /// Nil until the events have been read.
+    private var surplus: SurplusEvents?
     private var statements: [String: Statement] = [:]
 
     /// Nil for a file without tables. Throws for a format of a later release.
@@ -189,24 +191,25 @@ final class Tables {
         }
     }
 
-    private static let lastSurplusEvent = "(SELECT max(id) FROM events) - \(Event.countMax)"
-
     private func events(unreadable: inout [UnreadableRow]) throws(StoreError) -> [Event] {
         if try !database.hasTable("events") { return [] }
-        var events: [Event] = []
-        let query = try database.prepare(
-            "SELECT id, event FROM events WHERE id > \(Self.lastSurplusEvent) ORDER BY id")
+        var (events, surplus) = ([Event](), SurplusEvents())
+        let query = try database.prepare("SELECT id, event FROM events ORDER BY id")
         while try query.step() {
             let bytes = query.bytes(at: 1)
+            surplus.lastID = query.integer(at: 0) ?? 0
             do throws(Rejection) {
-                if let event = try StoredEvent.event(bytes, in: format) { events.append(event) }
+                guard let event = try StoredEvent.event(bytes, in: format) else { continue }
+                events.append(event)
+                surplus.note(event)
             } catch {
-                let place = UnreadableRow.Place.event(id: query.integer(at: 0) ?? 0)
+                let place = UnreadableRow.Place.event(id: surplus.lastID)
                 unreadable.append(
                     UnreadableRow(place: place, format: format, bytes: bytes, reason: error.message)
                 )
             }
         }
+        self.surplus = surplus
         return events
     }
 
@@ -218,7 +221,6 @@ final class Tables {
             for row in contents.unreadable { try move(row) }
             guard var stored = contents.stored else { return }
             stored.rows.removeAll { $0.record == nil }
-            stored.events = stored.events.suffix(Event.countMax)
             _ = try write(stored, into: "records", labelTime: stored.time.nanoseconds)
         }
     }
@@ -234,6 +236,7 @@ final class Tables {
             if transaction.startsOver {
                 try database.run(
                     "DELETE FROM \(known(in: "records")); DELETE FROM journal; DELETE FROM events")
+                surplus = SurplusEvents()
             }
             journalBytes += try write(transaction, into: "journal", labelTime: Journal.labelTime)
         }
@@ -244,7 +247,11 @@ final class Tables {
     func fold() throws(StoreError) {
         guard hasJournal else { return }
         try database.transaction { () throws(StoreError) in
-            try database.run("DELETE FROM events WHERE id <= \(Self.lastSurplusEvent)")
+            let deletion = try statement("DELETE FROM events WHERE id = ?")
+            for id in surplus?.take() ?? [] {
+                deletion.bind(id, at: 1)
+                try deletion.run()
+            }
             try database.run(Journal.fold)
         }
         (hasJournal, journalBytes) = (false, 0)
@@ -297,9 +304,13 @@ final class Tables {
     }
 
     private func write(_ events: [Event]) throws(StoreError) -> Int {
-        let insertion = try statement("INSERT INTO events (event) VALUES (?)")
-        var size = 0
+        var (size, unreadable) = (0, [UnreadableRow]())
+        if surplus == nil { _ = try self.events(unreadable: &unreadable) }
+        let insertion = try statement("INSERT INTO events (event, id) VALUES (?, ?)")
         for event in events {
+            surplus?.lastID += 1
+            surplus?.note(event)
+            insertion.bind(surplus?.lastID, at: 2)
             let bytes = StoredEvent.bytes(of: event)
             size += bytes.count
             try insertion.lend(bytes, at: 1, to: insertion.run)

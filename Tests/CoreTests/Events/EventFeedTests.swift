@@ -176,7 +176,12 @@ import Testing
         let next = try read(node, .cursor(page.cursor, hold: 0), EventFilter())
         #expect(
             !next.hasGap && Set(next.events.map(\.key)).isDisjoint(with: page.events.map(\.key)))
-        #expect(try read(node, .ago(TimeSpan.hour)).hasGap)
+        #expect(try read(node, .ago(TimeSpan.hour), EventFilter()).hasGap)
+        for (app, hasGap) in [("a.b0", true), ("a.b1", false)] {
+            let filter = EventFilter(env: Array("dev".utf8), appid: Array(app.utf8))
+            #expect(try read(node, .ago(TimeSpan.hour), filter).hasGap == hasGap)
+            #expect(try read(node, .cursor(first.cursor, hold: 0), filter).hasGap == hasGap)
+        }
     }
 
     @Test func `a bilibili node is named among the nodes whose events are missing`() throws {

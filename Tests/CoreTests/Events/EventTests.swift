@@ -116,7 +116,23 @@ struct EventTests {
         }
         let question = node.asking("h1")
         cluster.settle()
-        #expect(node.events(question)?.events.count == 200)
+        let report = node.events(question)
+        #expect(report?.events.count == 200 && report?.cutUntil != nil)
+    }
+
+    @Test func `a hostname has the rules that took it out, after their end and its own`() {
+        let node = TestNode()
+        node.fill(["sh001": 2, "sh002": 1])
+        for subject in [OperatorRule.Subject.zone("sh002"), .machine("sh0011")] {
+            node.steering(subject, OperatorRule(length: TimeSpan.second, reason: [0x78]))
+            node.wait(2 * TimeSpan.second)
+        }
+        _ = node.cancel("sh0011")
+        let evacuated: [Event.Kind] = [.registered, .ruleSet, .ruleExpired]
+        #expect(kinds(node.why("sh0020")) == evacuated)
+        #expect(kinds(node.why("sh0011")) == evacuated + [.cancelled])
+        #expect(kinds(node.why("sh0010")) == [.registered])
+        #expect(kinds(node.why("unknown")).isEmpty && node.why("sh0010")?.cutUntil == nil)
     }
 
     @Test func `a question keeps its place after a hang-up, while other nodes are asked`() {

@@ -171,7 +171,7 @@ import Testing
             _ = test.register("gone", app: "app\(app)", sender: .ownZone, version: version)
             return test.hosts(app: "app\(app)") != []
         }
-        #expect(lost <= 1, "an app may share the shelf of the flood")
+        #expect(lost == 0)
     }
 
     @Test func `what may have been cancelled comes back only if it has renewed since`() {

@@ -232,7 +232,7 @@ import Testing
         #expect(tombstones.keys.count == 1)
     }
 
-    /// Defect: many apps filled the table with one kind, and no shard of theirs was the fullest.
+    /// Defect: many apps filled the table with one kind, and displaced the other kind.
     @Test(arguments: [true, false])
     func `tombstones of many apps leave half of the table to the other kind`(areLasting: Bool) {
         var settings = NodeSettings()
@@ -247,7 +247,7 @@ import Testing
     }
 
     @Test(arguments: [TimeSpan.second, 20 * TimeSpan.day])
-    func `a full table drops the older tombstones of other apps first`(age: TimeSpan) {
+    func `an app takes a tenth of a full table from the older tombstones of others`(age: TimeSpan) {
         var settings = NodeSettings()
         settings.tombstonesMax = 1_000
         var tombstones = table(settings)
@@ -255,11 +255,25 @@ import Testing
             let old = key("h\(number)", app: "app\(number % 500)")
             tombstones.bury(old, version: 1, isLasting: true, at: 0)
         }
-        let fresh = (0..<(age > .hour ? 900 : 400)).map { key("h\($0)") }
+        let fresh = (0..<100).map { key("h\($0)") }
         for key in fresh {
             tombstones.bury(key, version: 2, isLasting: true, at: Instant(after: age))
         }
         #expect(Set(tombstones.keys).isSuperset(of: fresh) && tombstones.forgottenUntil == 1)
+    }
+
+    @Test(arguments: [true, false])
+    func `a load test takes no tombstone from a full table`(isLasting: Bool) {
+        var settings = NodeSettings()
+        settings.tombstonesMax = 100
+        var tombstones = table(settings)
+        let others = (0..<100).map { key("h\($0)") }
+        for other in others { tombstones.bury(other, version: 1, isLasting: isLasting, at: 0) }
+        let loaded = (0..<200).map { key("h", app: "app\($0)", env: "bench-1") }
+        for key in loaded { tombstones.bury(key, version: 1, at: 5) }
+        #expect(Set(tombstones.keys) == Set(others))
+        #expect(!tombstones.mayHaveDropped(of: others[0], heard: 1))
+        #expect(tombstones.mayHaveDropped(of: loaded[0], heard: 1))
     }
 
     @Test func `an app that fills the table displaces no recent tombstone of another`() {

@@ -202,6 +202,23 @@ import Testing
         }
     }
 
+    @Test func `a store drops the events of the app that has most, also after it is opened again`()
+        throws
+    {
+        for (app, count) in [(97, 1), (98, 40_000), (98, 20_000)] as [(UInt8, Int)] {
+            let key = try #require(
+                InstanceKey(env: [101], appid: [app], zone: [122], hostname: [104]))
+            var written = try transaction(1)
+            let event = Event(kind: .changed, key: key, version: 1, time: 1)
+            written.events = Array(repeating: event, count: count)
+            let store = try open()
+            _ = try store.load()
+            #expect(try store.write(written) == .synced)
+        }
+        let events = try #require(try open().load()).events
+        #expect(events.count == 51_000 && events.first?.app?.packed == [1, 101, 1, 97])
+    }
+
     /// Leaves the folder as a killed node does whose journal changes, deletes and adds rows.
     private func leaveJournal(startingOver: Bool = false) throws -> Transaction {
         let live = try TemporaryFolder()

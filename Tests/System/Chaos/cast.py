@@ -40,6 +40,7 @@ TIMEOUT = 1
 FAILURES = 2
 TTL = 5
 LEASE = 8
+TOMBSTONES_MAX = 1000
 # The least that Consul's API takes.
 CONSUL_REMOVE_AFTER = 60
 

@@ -2,13 +2,13 @@
 import contextlib
 import socket
 
-from cast import NODES, SHARED_MACHINES, ZONES, ip_of
+from cast import NODES, SHARED_MACHINES, TOMBSTONES_MAX, ZONES, ip_of
 from network import Network
 from stores import differing, write
 from web import Connection, Refused
 
-ABANDONED = [
-    {"env": "load", "zone": ZONES[0], "hostname": f"load-{number}"} for number in range(40)]
+LOAD = {"env": "bench-1", "zone": ZONES[0]}
+ABANDONED = [{**LOAD, "hostname": f"load-{number}"} for number in range(40)]
 DEAD_APP, TWIN_APP = "dead-beside-load", "cloned"
 TWIN = {"appid": TWIN_APP, "zone": ZONES[0], "hostname": "template"}
 TWIN_PORT = 19999
@@ -51,6 +51,15 @@ class Neighbours:
 
     def unevicted(self) -> list[str]:
         return differing(DEAD_APP, [])
+
+    def churn(self) -> list[str]:
+        """The round then runs with full tables, where only these tombstones may give way."""
+        connection = Connection(NODES[0], 5)
+        for number in range(TOMBSTONES_MAX):
+            key = {**LOAD, "hostname": f"churn-{number}"}
+            connection.native("POST", "register", **key, status=1, addrs="http://load.invalid:80")
+            connection.native("POST", "cancel", **key)
+        return []
 
     def clean_up(self) -> None:
         for key in [*ABANDONED, TWIN]:

@@ -8,7 +8,8 @@ import sqlite3
 import subprocess
 from pathlib import Path
 
-from cast import DNS_PORT, ENV, LEASE, NODE_PORT, NODES, ZONES, ip_of, within, zone_of
+from cast import (
+    DNS_PORT, ENV, LEASE, NODE_PORT, NODES, TOMBSTONES_MAX, ZONES, ip_of, within, zone_of)
 from network import Network, command
 
 
@@ -63,6 +64,7 @@ class Node:
             f'store.folder = "{self.store}"',
             # A node evicts nothing in its first lease.
             f"registry.lease_seconds = {LEASE}",
+            f"registry.tombstones_max = {TOMBSTONES_MAX}",
             f'dns = {{ listen = "{ip}:{DNS_PORT}", udp_bytes_max = 4096 }}',
             *(f"{protocol}.enabled = true" for protocol in ("consul", "envoy", "eureka"))]))
         self.clock = launcher.folder / f"{name}.clock" if has_own_clock else None

@@ -101,6 +101,7 @@ class Stage:
         neighbours.crash()
         self.wait_for(neighbours.unreplaced)
         self.wait_for(neighbours.unevicted)
+        self.wait_for(neighbours.churn)
         neighbours.clean_up()
 
     def register_crowd(self) -> list[str]:

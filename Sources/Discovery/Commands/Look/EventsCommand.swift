@@ -14,7 +14,7 @@ struct EventsCommand: ClientCommand {
             another program. It shows the registrations, updates, removals, changes of health, \
             drains and traffic rules of all nodes. Each change appears once, with its author.
 
-            A node remembers the latest 50,000 events. A line on the standard error says when \
+            A node remembers 50,000 events. A line on the standard error says when \
             events may be missing. With --json each event is one line, and a line {"gap":true} \
             shows where events may be missing.
 
@@ -42,6 +42,12 @@ struct EventsCommand: ClientCommand {
 
     @Option(
         help: ArgumentHelp(
+            "Where to end, like --since, whose default is then 1h earlier. Default: now.",
+            valueName: "time"))
+    var until: MomentArgument?
+
+    @Option(
+        help: ArgumentHelp(
             """
             Only these events, separated by commas: registration, update, removal, health, drain, \
             rule, or a kind that --json shows. Default: all.
@@ -61,7 +67,12 @@ struct EventsCommand: ClientCommand {
 
     func validate() throws {
         try NameArgument.check([("the appid", app), ("--env", env)])
-        try since?.checkStart()
+        try since?.checkPast("--since")
+        try until?.checkPast("--until")
+        if until != nil, follow { throw ValidationError("Give --until or --follow, not both.") }
+        if let since, let until, since.pastSecond > until.pastSecond {
+            throw ValidationError("--until must not lie before --since.")
+        }
         for name in kind.flatMap({ $0.split(separator: ",") }) {
             do throws(Rejection) {
                 _ = try Event.Kind.named(String(name))
@@ -81,13 +92,19 @@ struct EventsCommand: ClientCommand {
         } else if let env {
             filter.append(("env", env))
         }
-        let length = since?.behind.milliseconds ?? (follow ? nil : 3_600_000)
+        let usualLength = 3_600_000 + (until?.behind.milliseconds ?? 0)
+        let length = since?.behind.milliseconds ?? (follow ? nil : usualLength)
         let start = length.map { [("since", "\($0)ms")] } ?? []
         var last: API.EventPage = try registry.ask(.events, filter + start).data()
         var pages = [last]
         while last.hasMore, pages.count < Self.pagesMax {
             last = try registry.ask(.events, filter + [("cursor", last.cursor)], hold: 1).data()
             pages.append(last)
+        }
+        if let end = until?.pastSecond {
+            for index in pages.indices {
+                pages[index].events.removeAll { $0.time.milliseconds / 1_000 > end }
+            }
         }
         var printer = EventPrinter(isJSON: format.json)
         if let length { printer.warnIfForgotten(milliseconds: length, by: pages[0]) }
@@ -102,7 +119,8 @@ struct EventsCommand: ClientCommand {
         }
         if pages.allSatisfy(\.events.isEmpty), !format.json {
             let time = DurationText.text(milliseconds: length ?? 0)
-            CommandOutput.note("no such events in the last \(time)")
+            CommandOutput.note(
+                "no such events in " + (until == nil ? "the last \(time)" : "that time"))
         }
     }
 

@@ -15,8 +15,8 @@ struct WhyCommand: ClientCommand {
             instance's current state and its cause. Without a hostname it shows the events of all \
             instances of the app.
 
-            Each node remembers the latest 50,000 events. After a restart it remembers them only \
-            if it has a store.
+            The events include the traffic rules that can take the instance out, also those that \
+            have ended. A first line says if older events are missing.
 
             EXAMPLE
               $ discovery why demo.hello host-3
@@ -52,6 +52,12 @@ struct WhyCommand: ClientCommand {
             let data = try response.data(API.Story.self)
             var story = InstanceStory(data, hostname: hostname)
             if !format.json {
+                if told.isEmpty, let cut = data.cutUntil.map(LocalTime.text) {
+                    told.insert(cut)
+                    try CommandOutput.show([
+                        "The history is cut: events up to \(cut) may be missing."
+                    ])
+                }
                 let news = data.events.filter { told.insert($0.tree.json).inserted }
                 try CommandOutput.show(news.map(story.line))
             } else if told.insert(data.events.tree.json).inserted {

@@ -47,18 +47,20 @@ struct MomentArgument: ExpressibleByArgument {
     /// them is negative for a date.
     let ahead: TimeArgument
     let behind: TimeArgument
+    /// The second since 1970, if the moment is meant to lie behind.
+    let pastSecond: Int
     private var isDate = false
 
     static let form = TimeArgument.form + ", and a date is written like 2027-01-31 or 14:30"
 
     init?(argument: String) {
+        let now = time(nil)
         if let length = TimeArgument(argument: argument) {
-            (ahead, behind) = (length, length)
+            (ahead, behind, pastSecond) = (length, length, now - length.milliseconds / 1_000)
             return
         }
-        let now = time(nil)
         guard let date = LocalTime.seconds(argument, now: now) else { return nil }
-        ahead = TimeArgument(milliseconds: (date - now) * 1_000)
+        (ahead, pastSecond) = (TimeArgument(milliseconds: (date - now) * 1_000), date)
         (behind, isDate) = (TimeArgument(milliseconds: (now - date) * 1_000), true)
     }
 
@@ -71,10 +73,10 @@ struct MomentArgument: ExpressibleByArgument {
         try ahead.check("--for", in: range)
     }
 
-    func checkStart() throws {
+    func checkPast(_ flag: String) throws {
         if isDate, behind.milliseconds <= 0 {
-            throw ValidationError("A date after --since must lie in the past.")
+            throw ValidationError("A date after \(flag) must lie in the past.")
         }
-        try behind.check("--since", in: 1...36_500 * 86_400_000)
+        try behind.check(flag, in: 1...36_500 * 86_400_000)
     }
 }

@@ -124,15 +124,20 @@ struct EventFeed {
         guard let eventCount = reader.eventCount, eventSync.settled >= eventCount else {
             return nil
         }
-        var (cursor, hasGap) = resumption(of: reader.query.start, in: step)
+        var (cursor, hasGap) = resumption(of: reader.query, in: step)
         var filter = reader.query.filter
         filter.since = cursor.since
         var matcher = EventMatcher(filter, groups: registry.groups(of: filter.app))
         var events: [Event] = []
-        while cursor.position.number < eventSync.settled, events.count < PeerEventPage.eventsMax {
-            let number = cursor.position.number
-            if matcher.matches(ring[number]) { events.append(ring[number]) }
-            (cursor.position.number, work) = (number + 1, work - 1)
+        let places = ring.places(from: cursor.position.number)
+        cursor.position.number = max(cursor.position.number, eventSync.settled)
+        for (number, slot) in places {
+            if number >= eventSync.settled || events.count == PeerEventPage.eventsMax {
+                cursor.position.number = min(cursor.position.number, number)
+                break
+            }
+            if matcher.matches(ring[slot]) { events.append(ring[slot]) }
+            work -= 1
         }
         let hasMore = cursor.position.number < eventSync.settled
         events.sort { $0.time < $1.time }
@@ -146,30 +151,36 @@ struct EventFeed {
         }
         return FeedPage(
             events: events, cursor: cursor, hasGap: hasGap, hasMore: hasMore,
-            unheard: eventSync.unheard, rememberedSince: eventSync.rememberedSince(in: ring),
+            unheard: eventSync.unheard,
+            rememberedSince: eventSync.rememberedSince(in: ring, of: filter.app),
             completeSince: min(eventSync.completeSince, step.wall))
     }
 
     /// Where a reader goes on in this ring, and whether it may have missed events before that.
-    private func resumption(of start: FeedQuery.Start, in step: borrowing Step)
+    private func resumption(of query: FeedQuery, in step: borrowing Step)
         -> (cursor: FeedCursor, hasGap: Bool)
     {
         let (ring, losses) = (step.journal.events, step.journal.losses)
-        let oldest = ring.numbers.lowerBound
+        let forgottenUntil = ring.forgottenUntil(of: query.filter.app)
         func cursor(at number: Int, since: WallTime) -> FeedCursor {
             FeedCursor(
-                position: EventPosition(run: eventSync.run, number: max(number, oldest)),
+                position: EventPosition(run: eventSync.run, number: number),
                 losses: losses, since: since, time: since)
         }
-        switch start {
+        switch query.start {
         case .end: return (cursor(at: eventSync.settled, since: .min), false)
-        case .ago(let length): return resumption(of: .since(step.wall - length), in: step)
-        case .since(let time): return (cursor(at: oldest, since: time), time < ring.forgottenUntil)
+        case .ago(let length):
+            return resumption(
+                of: FeedQuery(query.filter, from: .since(step.wall - length)), in: step)
+        case .since(let time): return (cursor(at: 0, since: time), time < forgottenUntil)
         case .cursor(let old, _):
             guard old.position.run == eventSync.run, old.position.number <= ring.total else {
-                return (cursor(at: oldest, since: max(old.since, old.time - Self.overlap)), true)
+                return (cursor(at: 0, since: max(old.since, old.time - Self.overlap)), true)
             }
-            let hasGap = old.position.number < oldest || old.losses != losses
+            let isOvertaken =
+                old.position.number <= ring.lastDropped.number
+                && old.time - Self.overlap <= forgottenUntil
+            let hasGap = isOvertaken || old.losses != losses
             return (cursor(at: old.position.number, since: old.since), hasGap)
         }
     }

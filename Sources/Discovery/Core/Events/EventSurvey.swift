@@ -6,11 +6,19 @@ struct EventSurvey {
     let query: EventQuery
     private var ring = EventRing()
     private var index = EventIndex(EventRing())
+    /// Events up to this time may be missing, because they were dropped or are too many.
+    var cutUntil = WallTime.min
 
     /// `events`: what this node remembers itself, the latest first.
     init(request: RequestID, query: EventQuery, events: [Event]) {
         (self.request, self.query) = (request, query)
         for event in events.reversed() { _ = index.add(event, from: nil, to: &ring) }
+        noteCut(of: events)
+    }
+
+    private mutating func noteCut(of events: some BidirectionalCollection<Event>) {
+        guard events.count >= Self.eventsPerResponseMax, let oldest = events.last else { return }
+        cutUntil = max(cutUntil, oldest.time)
     }
 
     /// The oldest first.
@@ -25,6 +33,7 @@ struct EventSurvey {
         for event in events.reversed() where !event.isRefuted(by: registry) {
             _ = index.add(event, from: peer, to: &ring)
         }
+        noteCut(of: events)
     }
 
     /// What this node itself has recorded, the latest first.

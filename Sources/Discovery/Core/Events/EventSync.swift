@@ -10,8 +10,6 @@ struct EventSync {
         var pagesLeft: Int
     }
 
-    /// Leaves room in the ring, so that the first round does not displace the node's own events.
-    private static let firstRoundMax = Event.countMax / 5 * 4
     private static let positionsMax = 512
 
     /// See `EventPosition.run`.
@@ -35,8 +33,11 @@ struct EventSync {
 
     var isRunning: Bool { round != nil }
 
-    func rememberedSince(in ring: EventRing) -> WallTime {
-        max(ring.forgottenUntil, min(began, ring.earliest ?? began))
+    /// `app`: nil for all apps, of which some may have kept older events than others.
+    func rememberedSince(in ring: EventRing, of app: AppKey? = nil) -> WallTime {
+        let oldest = app == nil ? ring.places(from: 0).first.map { ring[$0.slot].time } : nil
+        let dropped = min(ring.forgottenUntil(of: app), oldest ?? WallTime(.max))
+        return max(dropped, ring.missedUntil, min(began, ring.earliest ?? began))
     }
 
     /// Called when the ring has got the events of the store, and has been numbered anew.
@@ -50,12 +51,12 @@ struct EventSync {
     /// Responds to a peer.
     func page(after positions: [EventPosition], of ring: EventRing) -> PeerEventPage {
         let known = positions.first { $0.run == run }?.number
-        let first = min(
-            max(known ?? ring.total - Self.firstRoundMax, ring.numbers.lowerBound), ring.total)
-        let end = min(first + PeerEventPage.eventsMax, ring.total)
+        let places = Array(ring.places(from: known ?? 0).prefix(PeerEventPage.eventsMax + 1))
+        let end = places.dropFirst(PeerEventPage.eventsMax).first?.number ?? ring.total
         var page = PeerEventPage(end: EventPosition(run: run, number: end))
-        page.events = (first..<end).map { ring[$0] }
-        page.hasGap = known.map { $0 < first } ?? (first > 0 || ring.forgottenUntil > .min)
+        page.events = places.prefix(PeerEventPage.eventsMax).map { ring[$0.slot] }
+        page.hasGap =
+            known.map { $0 <= ring.lastDropped.number } ?? (ring.forgottenUntil(of: nil) > .min)
         (page.hasMore, page.completeSince) = (end < ring.total, completeSince)
         return page
     }
@@ -86,7 +87,7 @@ struct EventSync {
         var isLoss = known == nil ? members.contains(address) : page.hasGap
         if known == nil, page.hasGap, let first = page.events.first {
             let missed = min(first.time, began) - .nanosecond
-            step.journal.events.forgottenUntil = max(step.journal.events.forgottenUntil, missed)
+            step.journal.events.missedUntil = max(step.journal.events.missedUntil, missed)
         }
         // Two addresses of one node give the same events.
         let repeated = known.map { max(0, $0 - (page.end.number - page.events.count)) } ?? 0

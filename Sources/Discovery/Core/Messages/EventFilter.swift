@@ -23,16 +23,33 @@ package struct EventFilter: Sendable {
 }
 
 /// Applies an `EventFilter`. An evacuation belongs to the events of the apps that have an instance
-/// in its zone or on its machine at present.
+/// in its zone or on its machine at present. The events of a hostname include the rules that can
+/// take its instance out of traffic.
 struct EventMatcher {
     private let filter: EventFilter
     /// The instances of the filter's app.
     private let groups: [ZoneGroup]
     /// The hashes of their machines, once an event has needed them.
     private var machines: Set<UInt64>?
+    /// The zones of the app, or of the hostname. Events come latest first where there is a
+    /// hostname, so the removal of an instance adds its zone before the rules of its lifetime come.
+    private var zones: Set<[UInt8]> = []
 
     init(_ filter: EventFilter, groups: [ZoneGroup]) {
         (self.filter, self.groups) = (filter, groups)
+        if filter.hostname.isEmpty {
+            zones = Set(groups.map(\.name))
+            return
+        }
+        var hashes: Set = [Evacuations.hash(of: filter.hostname)]
+        for group in groups {
+            for member in group.members where matches(member.instance.key) {
+                zones.insert(group.name)
+                let instance = member.instance
+                Evacuations.forEachMachine(of: instance.key, instance.content) { hashes.insert($0) }
+            }
+        }
+        machines = hashes
     }
 
     var instancesVisited: Int { machines == nil ? 0 : groups.reduce(0) { $0 + $1.count } }
@@ -40,25 +57,37 @@ struct EventMatcher {
     mutating func matches(_ event: borrowing Event) -> Bool {
         guard event.time > filter.since, filter.kinds.isEmpty || filter.kinds.contains(event.kind)
         else { return false }
-        guard event.kind.isOfRule else { return matches(event.key) }
-        guard filter.hostname.isEmpty, let subject = event.subject else { return false }
-        let isOfAllApps = filter.appid.isEmpty
-        switch subject {
-        case .drain, .shares, .spillOver, .schedule, .split, .warmUp: return matches(event.key)
+        let (isOfAllApps, isOfHost) = (filter.appid.isEmpty, !filter.hostname.isEmpty)
+        guard event.kind.isOfRule || event.kind.isOfExemption else {
+            guard matches(event.key) else { return false }
+            if isOfHost { zones.insert(event.key.packed.copy(event.key.zone)) }
+            return true
+        }
+        if isOfHost, zones.isEmpty { return false }
+        switch event.subject {
+        case nil: return event.kind.isOfExemption && matchesApp(of: event.key)
+        case .drain, .shares, .schedule, .split: return matchesApp(of: event.key)
+        case .spillOver, .warmUp: return !isOfHost && matchesApp(of: event.key)
         case .envSpillOver(let env), .envWarmUp(let env):
-            return (filter.env.isEmpty || filter.env == env) && (isOfAllApps || !groups.isEmpty)
-        case .zone(let zone): return isOfAllApps || groups.contains { $0.name == zone }
+            return !isOfHost && (filter.env.isEmpty || filter.env == env)
+                && (isOfAllApps || !groups.isEmpty)
+        case .zone(let zone): return isOfAllApps || zones.contains(zone)
         case .machine(let host, _): return isOfAllApps || hasInstance(on: host)
         }
     }
 
     private func matches(_ key: InstanceKey) -> Bool {
         let packed = key.packed.span
+        return matchesApp(of: key)
+            && (filter.hostname.isEmpty
+                || filter.hostname.holdsSame(as: packed.extracting(key.hostname.range)))
+    }
+
+    private func matchesApp(of key: InstanceKey) -> Bool {
+        let packed = key.packed.span
         return
             (filter.appid.isEmpty || filter.appid.holdsSame(as: packed.extracting(key.appid.range)))
             && (filter.env.isEmpty || filter.env.holdsSame(as: packed.extracting(key.env.range)))
-            && (filter.hostname.isEmpty
-                || filter.hostname.holdsSame(as: packed.extracting(key.hostname.range)))
     }
 
     private mutating func hasInstance(on host: [UInt8]) -> Bool {

@@ -4,7 +4,7 @@
 /// different changes. Equal events of different nodes are the same change.
 struct EventIndex {
     private struct Entry {
-        let number: Int
+        let slot: UInt32
         /// The run of the peer that has reported the event; nil once this node has recorded it.
         var peer: UInt64?
     }
@@ -13,9 +13,9 @@ struct EventIndex {
     private var entries: [UInt64: Entry] = [:]
 
     init(_ ring: EventRing) {
-        entries.reserveCapacity(ring.numbers.count)
-        for number in ring.numbers {
-            entries[key(of: ring[number], in: ring)] = Entry(number: number)
+        entries.reserveCapacity(min(ring.total, Event.countMax))
+        for (_, slot) in ring.places(from: 0) {
+            entries[key(of: ring[slot], in: ring)] = Entry(slot: slot)
         }
     }
 
@@ -23,26 +23,26 @@ struct EventIndex {
     /// peer's event is dropped although readers may lack it.
     mutating func add(_ event: Event, from peer: UInt64?, to ring: inout EventRing) -> Bool {
         let hash = key(of: event, in: ring)
-        if let known = entries[hash], ring[known.number].identity == event.identity,
-            known.peer != peer || Self.isSameCrash(event, ring[known.number])
+        if let known = entries[hash], ring[known.slot].identity == event.identity,
+            known.peer != peer || Self.isSameCrash(event, ring[known.slot])
         {
             if peer == nil { entries[hash]?.peer = nil }
             // A crash has the version of its instance, so a later crash looks like the known one.
-            let delay = event.time - ring[known.number].time
+            let delay = event.time - ring[known.slot].time
             if peer != nil, event.kind == .critical, delay > 2 * TimeSpan.second { return false }
-            if event.saysMore(than: ring[known.number]) { ring[known.number] = event }
+            if event.saysMore(than: ring[known.slot]) { ring[known.slot] = event }
             return true
         }
         // Readers may have had the event before the ring forgot it.
-        if peer != nil, event.time <= ring.forgottenUntil { return false }
-        if ring.total >= Event.countMax {
-            let oldest = ring.numbers.lowerBound
-            let first = Self.hash(of: ring[oldest])
-            for key in [first, Self.hash(first, from: ring[oldest].origin)]
-            where entries[key]?.number == oldest { entries[key] = nil }
+        if peer != nil, event.time <= ring.forgottenUntil(of: event.owner) {
+            return event.owner.isOfLoadTest
         }
-        entries[hash] = Entry(number: ring.total, peer: peer)
-        ring.append(event)
+        entries[hash] = Entry(slot: ring.nextSlot, peer: peer)
+        if let dropped = ring.append(event) {
+            let first = Self.hash(of: ring[dropped])
+            for key in [first, Self.hash(first, from: ring[dropped].origin)]
+            where entries[key]?.slot == dropped { entries[key] = nil }
+        }
         return true
     }
 
@@ -55,7 +55,7 @@ struct EventIndex {
     private func key(of event: Event, in ring: EventRing) -> UInt64 {
         let hash = Self.hash(of: event)
         guard !event.kind.isMadeByMany, !event.origin.isEmpty, let first = entries[hash],
-            case let origin = ring[first.number].origin, !origin.isEmpty, origin != event.origin
+            case let origin = ring[first.slot].origin, !origin.isEmpty, origin != event.origin
         else { return hash }
         return Self.hash(hash, from: event.origin)
     }

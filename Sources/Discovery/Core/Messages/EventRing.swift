@@ -1,65 +1,84 @@
-/// The latest events that a node remembers. They are numbered from 0 in the order in which the node
-/// has learned of them.
+/// The events that a node remembers. They are numbered from 0 in the order in which the node has
+/// learned of them. An `EventQuota` chooses which to drop, so the numbers have holes.
 struct EventRing {
-    /// Event n is in place n modulo `Event.countMax`. In blocks, so that the first event after a
-    /// snapshot copies one block and not all.
+    /// By slot. In blocks, so that the first event after a snapshot copies one block and not all.
     private var blocks: [[Event]] = []
     private static let blockSize = 256
+    private var quota = EventQuota(countMax: Event.countMax)
+    /// Sorted by number. Dropped events stay until they are half of the list.
+    private var order: [EventQuota.Place] = []
     /// How many events there have been.
     private(set) var total = 0
-    /// Events up to this time may be missing.
-    var forgottenUntil = WallTime.min
+    /// Events of any app up to this time may never have reached the ring.
+    var missedUntil = WallTime.min
+    /// The highest number and the latest time of the dropped events, apart from those of load
+    /// tests. A reader of all apps is not told of a gap because a load test runs.
+    private(set) var lastDropped = (number: -1, time: WallTime.min)
     /// The time of the earliest event that the ring has had.
     private(set) var earliest: WallTime?
 
-    mutating func append(_ event: Event) {
-        let (block, index) = Self.place(of: total)
+    var nextSlot: UInt32 { quota.nextSlot }
+
+    /// Returns the slot of the event that was dropped, which is readable until the next append.
+    @discardableResult
+    mutating func append(_ event: Event) -> UInt32? {
         earliest = min(earliest ?? event.time, event.time)
-        if total >= Event.countMax {
-            // An event from a clock that was ahead must not make all later ones look forgotten.
-            forgottenUntil = max(forgottenUntil, min(blocks[block][index].time, event.time))
-            blocks[block][index] = event
-        } else if index == 0 {
+        if total > Event.countMax {
+            self[nextSlot] = event
+        } else if total.isMultiple(of: Self.blockSize) {
             blocks.append([event])
         } else {
-            blocks[block].append(event)
+            blocks[blocks.count - 1].append(event)
+        }
+        if order.count == 2 * Event.countMax { order = Array(places(from: 0)) }
+        order.append((total, nextSlot))
+        var time = WallTime.min
+        let dropped = quota.add(event, number: total) { [blocks] slot in
+            // An event from a clock that was ahead must not make all later ones look forgotten.
+            time = min(
+                blocks[Int(slot) / Self.blockSize][Int(slot) % Self.blockSize].time, event.time)
+            return time
         }
         total += 1
-    }
-
-    private static func place(of number: Int) -> (block: Int, index: Int) {
-        let place = number % Event.countMax
-        return (place / blockSize, place % blockSize)
-    }
-
-    subscript(number: Int) -> Event {
-        _read {
-            let (block, index) = Self.place(of: number)
-            yield blocks[block][index]
+        if let dropped, !self[dropped.slot].owner.isOfLoadTest {
+            lastDropped = (max(lastDropped.number, dropped.number), max(lastDropped.time, time))
         }
-        _modify {
-            let (block, index) = Self.place(of: number)
-            yield &blocks[block][index]
+        return dropped?.slot
+    }
+
+    subscript(slot: UInt32) -> Event {
+        _read { yield blocks[Int(slot) / Self.blockSize][Int(slot) % Self.blockSize] }
+        _modify { yield &blocks[Int(slot) / Self.blockSize][Int(slot) % Self.blockSize] }
+    }
+
+    /// Events of this app up to this time may be missing. Nil stands for all apps.
+    func forgottenUntil(of app: AppKey?) -> WallTime {
+        max(
+            missedUntil, app.map { WallTime(quota.shares.droppedUntil(of: $0)) } ?? lastDropped.time
+        )
+    }
+
+    /// The remembered events from number `first` on.
+    func places(from first: Int) -> some BidirectionalCollection<EventQuota.Place> {
+        var (low, high) = (0, order.count)
+        while case let middle = (low + high) / 2, low < high {
+            if order[middle].number < first { low = middle + 1 } else { high = middle }
         }
+        return order[low...].lazy.filter { [quota] in quota.holds($0) }
     }
 
-    /// The numbers of the remembered events.
-    var numbers: Range<Int> { max(0, total - Event.countMax)..<total }
-
-    /// The events from number `first` on, as far as they are remembered.
-    func events(from first: Int) -> [Event] {
-        (min(max(first, numbers.lowerBound), total)..<total).map { self[$0] }
-    }
+    func events(from first: Int) -> [Event] { places(from: first).map { self[$0.slot] } }
 
     /// The latest `countMax` events that fit, the latest first. Their times decide, because the
     /// events of peers may have come late.
     func latest(_ countMax: Int, where fits: (Event) -> Bool) -> [Event] {
-        var (found, tooEarly) = ([Int](), WallTime.min)
+        var (found, tooEarly) = ([UInt32](), WallTime.min)
         func keepLatest() {
             found = Array(found.sorted { self[$0].time > self[$1].time }.prefix(countMax))
         }
-        for number in numbers.reversed() where self[number].time > tooEarly && fits(self[number]) {
-            found.append(number)
+        for (_, slot) in places(from: 0).reversed()
+        where self[slot].time > tooEarly && fits(self[slot]) {
+            found.append(slot)
             guard found.count == 2 * countMax else { continue }
             keepLatest()
             tooEarly = found.last.map { self[$0].time } ?? tooEarly

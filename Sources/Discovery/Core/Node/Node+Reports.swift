@@ -143,6 +143,8 @@ extension Node {
         var report = EventReport(
             events: survey.events, unheard: unheard, rows: rows(of: survey.query, at: step.now),
             isSelfPreserving: leases.isSelfPreserving)
+        let cut = max(survey.cutUntil, step.journal.events.forgottenUntil(of: survey.query.app))
+        report.cutUntil = cut > .min ? cut : nil
         report.isFailingOpen = checks.isFailingOpen(survey.query.app)
         step.respond(to: survey.request, .events(report))
     }

@@ -139,9 +139,8 @@ struct StoreQueue {
         let (own, unsaved) = (events.events(from: 0), events.total - eventCount)
         events = EventRing()
         for event in stored + own { events.append(event) }
-        if stored.count >= Event.countMax {
-            events.forgottenUntil = max(events.forgottenUntil, stored[0].time)
-        }
+        // A full backup does not show what was dropped. A full store does, by its surplus.
+        if stored.count == Event.countMax { events.missedUntil = stored[0].time }
         eventCount = max(0, events.total - unsaved)
     }
 

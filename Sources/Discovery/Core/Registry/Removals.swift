@@ -168,7 +168,8 @@ struct Removals {
         guard let evicted = evictions.version(of: key, at: step.now) else {
             let heard = step.now - max(.zero, heartbeatAge)
             let mayBeDead =
-                cancels.mayHaveDropped(heard: heard) || evictions.mayHaveDropped(heard: heard)
+                cancels.mayHaveDropped(of: key, heard: heard)
+                || evictions.mayHaveDropped(of: key, heard: heard)
             return mayBeDead ? .unproven : .admitted
         }
         // A newer version shows that the client has registered again, however long the message has

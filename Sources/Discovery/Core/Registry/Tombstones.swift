@@ -1,9 +1,8 @@
 /// A table of tombstones: the keys of removed instances, each with the version of its removal, and
 /// optionally with the instance's last record. `Removals` has the rules for what may come back.
 ///
-/// The table is limited in age, number and bytes. Apps are hashed to 64 shards, so that an app
-/// whose instances come and go by the thousand can be made to displace its own tombstones. Lasting
-/// tombstones, those of permanent instances, have 64 shards of their own, and neither kind can push
+/// The table is limited in age, number and bytes, and `FairShares` chooses what it drops. Lasting
+/// tombstones, those of permanent instances, have shares of their own, and neither kind can push
 /// the other below half of the table.
 struct Tombstones {
     private struct Tombstone {
@@ -12,29 +11,16 @@ struct Tombstones {
         var version: RecordVersion
         let deadline: Instant
         let isLasting: Bool
-        /// The neighbours in the shard.
-        var previous: UInt32?
-        var next: UInt32?
 
-        /// A tombstone behind a later one stays in the table beyond its deadline. A lasting one
-        /// then still counts, because only its removal raises `forgottenUntil`.
+        /// A lasting tombstone counts until it has left the table, because only its removal raises
+        /// `forgottenUntil`.
         func isInForce(at now: Instant) -> Bool { isLasting || deadline > now }
-    }
-
-    /// A list of slots, in the order in which they were buried.
-    private struct Shard {
-        var first: UInt32?
-        var last: UInt32?
-        var count = 0
-        var recordBytes = 0
     }
 
     private let lifetime: TimeSpan
     /// No lease would end a permanent instance that an old store brings back.
     static let lastingLifetime = 30 * TimeSpan.day
     private let countMax: Int
-    /// A younger tombstone may still be needed by a peer behind a partition.
-    private let partitionMax: TimeSpan
     /// The last records of some 60,000 usual instances.
     private static let recordBytesMax = 32 << 20
     private let hash: ByteHash
@@ -42,15 +28,16 @@ struct Tombstones {
     private var vacantSlots: [UInt32] = []
     /// By slot. No result depends on the order.
     private var lastRecords: [UInt32: Record] = [:]
-    private(set) var recordBytes = 0
+    private var recordShares = FairShares(floor: Self.recordBytesMax / 10)
     private var table = KeyTable()
-    private var shards = Array(repeating: Shard(), count: 2 * 64)
+    /// The shares of the usual tombstones, and of the lasting ones.
+    private var shares: [FairShares]
+    private var deadlines = SlotHeap<Instant>()
+    private var deadlinePlaces: [Int32] = []
     /// When the first tombstone expires, or a little before.
     private(set) var nextDue: Instant?
     /// How many tombstones were dropped because there were too many.
     private(set) var dropped = 0
-    /// When the latest of the dropped tombstones was buried.
-    private var droppedUntil = Instant.longAgo
     /// The latest removal of a permanent instance whose tombstone has expired or was dropped.
     private(set) var forgottenUntil = RecordVersion.zero
     /// The keys whose tombstone was added, changed or dropped, for the store.
@@ -58,11 +45,14 @@ struct Tombstones {
 
     init(lifetime: TimeSpan, settings: NodeSettings, hashSeed: UInt64) {
         self.lifetime = lifetime
-        (countMax, partitionMax) = (settings.tombstonesMax, settings.protectionCeiling)
+        countMax = settings.tombstonesMax
+        // A peer behind a partition needs the recent tombstones, so the floor is high.
+        shares = Array(repeating: FairShares(floor: countMax / 10), count: 2)
         hash = ByteHash(seed: hashSeed)
     }
 
     var count: Int { table.count }
+    var recordBytes: Int { recordShares.weight }
     var keys: [InstanceKey] { slots.compactMap(\.key) }
 
     /// The keys of the lasting tombstones, in the order of their versions.
@@ -123,19 +113,22 @@ struct Tombstones {
         forget(key)
         let slot = append(key, version: version, deadline: deadline, isLasting: isLasting)
         setLastRecord(last, at: slot)
-        if recordBytes > Self.recordBytesMax { dropLastRecords() }
+        while recordBytes > Self.recordBytesMax, let victim = recordShares.victim {
+            setLastRecord(nil, at: victim)
+        }
         changes.append(key)
         nextDue = min(nextDue ?? deadline, deadline)
-        if count > countMax, let oldest = victim(at: now) {
+        if count > countMax, let victim {
             dropped += 1
-            droppedUntil = max(droppedUntil, burial(of: oldest))
-            discard(oldest)
+            discard(victim, droppedUntil: burial(of: victim))
         }
     }
 
-    /// Whether an instance may have had a tombstone that was dropped. `heard`: the time of its last
-    /// heartbeat.
-    func mayHaveDropped(heard: Instant) -> Bool { heard < droppedUntil }
+    /// Whether an instance of the app may have had a tombstone that was dropped. `heard`: the time
+    /// of its last heartbeat.
+    func mayHaveDropped(of key: InstanceKey, heard: Instant) -> Bool {
+        dropped > 0 && shares.contains { heard.nanoseconds < $0.droppedUntil(of: key.app) }
+    }
 
     /// Corrects the versions that a wrong clock has made, which no later write could beat.
     mutating func restamp(
@@ -165,15 +158,11 @@ struct Tombstones {
 
     mutating func expire(at now: Instant) {
         guard let due = nextDue, due <= now else { return }
-        for shard in shards.indices {
-            while let oldest = shards[shard].first, self[oldest].deadline <= now {
-                discard(oldest)
-            }
-        }
-        nextDue = shards.compactMap(\.first).map { self[$0].deadline }.min()
+        while let first = deadlines.first, first.rank <= now { discard(first.slot) }
+        nextDue = deadlines.first?.rank
     }
 
-    // MARK: Slots and shards
+    // MARK: Slots
 
     private subscript(slot: UInt32) -> Tombstone {
         get { slots[Int(slot)] }
@@ -188,81 +177,45 @@ struct Tombstones {
         self[slot].deadline - (self[slot].isLasting ? Self.lastingLifetime : lifetime)
     }
 
-    /// The oldest tombstone of the fuller kind. At a tie the lasting tombstones stay. If even that
-    /// one is recent, a shard that holds most of the kind gives up its own oldest. So a lasting
-    /// tombstone is displaced only after more than a quarter of `countMax` others of its kind have
-    /// followed it.
-    private func victim(at now: Instant) -> UInt32? {
-        let half = shards.count / 2
-        let lastingCount = shards[half...].reduce(0) { $0 + $1.count }
-        let isLasting = 2 * lastingCount > count
-        let kind = isLasting ? shards[half...] : shards[..<half]
-        let heads = kind.lazy.compactMap(\.first)
-        guard let oldest = heads.min(by: { self[$0].deadline < self[$1].deadline }) else {
-            return nil
-        }
-        if now - burial(of: oldest) >= partitionMax { return oldest }
-        let total = isLasting ? lastingCount : count - lastingCount
-        return kind.first { 2 * $0.count > total }?.first ?? oldest
+    /// A load test's tombstone, or else one of the fuller kind. At a tie the lasting ones stay.
+    private var victim: UInt32? {
+        (shares.first(where: \.holdsLoadTest) ?? shares[2 * shares[1].weight > count ? 1 : 0])
+            .victim
     }
 
-    private mutating func discard(_ slot: UInt32) {
+    private mutating func discard(_ slot: UInt32, droppedUntil: Instant = .min) {
         if self[slot].isLasting { forgottenUntil = max(forgottenUntil, self[slot].version) }
-        changes.append(remove(slot))
-    }
-
-    private func shard(of key: InstanceKey, isLasting: Bool) -> Int {
-        let application = key.packed.span.extracting(key.application.range)
-        let half = shards.count / 2
-        return Int(ByteHash.common(application)) % half + (isLasting ? half : 0)
+        changes.append(remove(slot, droppedUntil: droppedUntil))
     }
 
     private mutating func setLastRecord(_ record: Record?, at slot: UInt32) {
         guard record != nil || !lastRecords.isEmpty, let key = self[slot].key else { return }
-        func bytes(_ record: Record?) -> Int { record.map { $0.sizeEstimate + 400 } ?? 0 }
-        let growth = bytes(record) - bytes(exchange(&lastRecords[slot], with: record))
-        shards[shard(of: key, isLasting: self[slot].isLasting)].recordBytes += growth
-        recordBytes += growth
-    }
-
-    /// Drops the older half of the last records in the shard that has most. The tombstones stay.
-    private mutating func dropLastRecords() {
-        guard
-            let shard = shards.indices.max(by: { shards[$0].recordBytes < shards[$1].recordBytes })
-        else { return }
-        let half = shards[shard].recordBytes / 2
-        var next = shards[shard].first
-        while let slot = next, shards[shard].recordBytes > half {
-            setLastRecord(nil, at: slot)
-            next = self[slot].next
-        }
+        if exchange(&lastRecords[slot], with: record) != nil { recordShares.remove(slot) }
+        guard let record else { return }
+        recordShares.add(
+            slot, of: key.app, order: self[slot].deadline.nanoseconds,
+            weight: record.sizeEstimate + 400)
     }
 
     private mutating func append(
         _ key: InstanceKey, version: RecordVersion, deadline: Instant, isLasting: Bool
     ) -> UInt32 {
-        let shard = shard(of: key, isLasting: isLasting)
-        let last = shards[shard].last
         let tombstone = Tombstone(
-            key: key, version: version, deadline: deadline, isLasting: isLasting, previous: last)
+            key: key, version: version, deadline: deadline, isLasting: isLasting)
         let slot = vacantSlots.popLast() ?? UInt32(slots.count)
         if slot == slots.count { slots.append(tombstone) } else { self[slot] = tombstone }
         table.insert(slot, hash(key.packed.span))
-        if let last { self[last].next = slot } else { shards[shard].first = slot }
-        shards[shard].last = slot
-        shards[shard].count += 1
+        shares[isLasting ? 1 : 0].add(slot, of: key.app, order: deadline.nanoseconds)
+        deadlines.set(slot, to: deadline, places: &deadlinePlaces)
         return slot
     }
 
     /// Returns the key that the slot had.
-    private mutating func remove(_ slot: UInt32) -> InstanceKey {
+    private mutating func remove(_ slot: UInt32, droppedUntil: Instant = .min) -> InstanceKey {
         setLastRecord(nil, at: slot)
         guard let key = self[slot].key.take() else { preconditionFailure("the slot is vacant") }
-        let shard = shard(of: key, isLasting: self[slot].isLasting)
-        let (previous, next) = (self[slot].previous, self[slot].next)
-        if let previous { self[previous].next = next } else { shards[shard].first = next }
-        if let next { self[next].previous = previous } else { shards[shard].last = previous }
-        shards[shard].count -= 1
+        shares[self[slot].isLasting ? 1 : 0].remove(slot, droppedUntil: droppedUntil.nanoseconds)
+        deadlines.set(slot, to: nil, places: &deadlinePlaces)
         table.remove(slot, hash(key.packed.span))
         vacantSlots.append(slot)
         return key

@@ -53,7 +53,7 @@ package struct Event: Equatable, Sendable {
         }
     }
 
-    /// How many events a node remembers: some ten megabytes. Searching all of them takes half a
+    /// How many events a node remembers: some ten megabytes. Searching all of them takes about a
     /// millisecond.
     package static let countMax = 50_000
 
@@ -165,6 +165,8 @@ package struct EventReport: Sendable {
     package var isSelfPreserving: Bool
     /// Whether unreachable instances of the app are listed.
     package var isFailingOpen = false
+    /// Events up to this time may be missing. Nil if none was dropped or left out.
+    package var cutUntil: WallTime?
 
     package struct Row: Sendable {
         package var instance: Instance

@@ -161,6 +161,11 @@ package enum PackedKey {
 }
 
 extension AppKey {
+    /// The env of a load test begins like this.
+    package static let loadTestPrefix = "bench-"
+
+    package var isOfLoadTest: Bool { packed[env.range].starts(with: Self.loadTestPrefix.utf8) }
+
     /// The app in which the nodes register themselves.
     static let nodesAppID = Array("infra.discovery".utf8)
 

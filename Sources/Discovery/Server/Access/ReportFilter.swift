@@ -79,8 +79,11 @@ struct ReportFilter: ResponseEncoder {
         return event
     }
 
-    /// `app`: nil for a rule about many apps.
-    private func seesAuthors(of app: AppKey?) -> Bool { isOperator || app.map(mayWrite) == true }
+    /// `app`: nil for a rule about many apps. Every team may learn who has set such a rule, but the
+    /// dashboard shows a viewer no operator.
+    private func seesAuthors(of app: AppKey?) -> Bool {
+        isOperator || app.map(mayWrite) ?? (!writable.isEmpty && !isViewer)
+    }
 
     private func mayRead(_ app: AppKey) -> Bool { readable?.allowsReading(app) ?? true }
 

@@ -298,7 +298,8 @@ struct Diagnosis {
     private var apps: [Problem] {
         if node.apps.apps.isEmpty { return [] }
         let consumers = node.apps.activeConsumers()
-        let sorted = node.apps.apps.filter { !Node.isNodesApp($0.app.packed.span) }
+        let sorted = node.apps.apps
+            .filter { !Node.isNodesApp($0.app.packed.span) && !$0.app.isOfLoadTest }
             .sorted { $0.app.precedes(before: $1.app) }
         return sorted.compactMap { figures in
             let (app, name) = (figures.app, figures.app.fullName)

@@ -101,8 +101,11 @@ final class ConvergenceChecker: Checker {
 
     private func remembers(_ cancel: SourceWrite, _ world: World) -> Bool {
         let host = world.hosts[cancel.host]
+        // So few providers cannot fill the table, and a load test displaces only its own.
+        let (faults, providers) = (world.options.faults, world.options.providers)
+        let hasRoom = providers <= 30 && faults.isDisjoint(with: [.oldStores, .longOutage])
         return host.isRunning && host.incarnation == cancel.incarnation
-            && host.own?.node.tombstonesDropped == 0
+            && (hasRoom || host.own?.node.tombstonesDropped == 0)
     }
 
     private func text(_ instance: Instance?) -> String {

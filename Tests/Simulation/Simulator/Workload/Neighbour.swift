@@ -3,7 +3,8 @@ import DiscoveryCore
 /// What goes on in the env of a test, beside the providers.
 enum Neighbour {
     enum Action {
-        /// A load test registers many instances, and never renews them.
+        /// A load test registers many instances, and never renews them. Under tight limits, it
+        /// first overfills the table of tombstones.
         case abandon
         /// A machine registers, and later crashes without a hang-up.
         case register, crash
@@ -11,7 +12,7 @@ enum Neighbour {
         case renewAsClone
     }
 
-    static let env = Array("test".utf8)
+    static let env = Array("\(AppKey.loadTestPrefix)1".utf8)
     /// The numbers that the machine and its clone have in their addresses.
     static let original = 250
     static let clone = 251
@@ -50,6 +51,12 @@ extension World {
         switch action {
         case .abandon:
             // No provider has these addresses.
+            for number in 100..<160 where options.faults.contains(.tightLimits) {
+                register(Neighbour.key(number: 200 + number), from: number, at: host)
+                var batch = Batch()
+                let key = batch.store(Neighbour.key(number: 200 + number).packed)
+                perform(.cancel(Cancellation(key: key)), from: number, at: host, &batch)
+            }
             for number in 100..<100 + min(2 * options.providers, 100) {
                 register(Neighbour.key(number: number), from: number, at: host)
             }

@@ -66,7 +66,7 @@ enum Backstory {
             default: last.time = now - 35 * TimeSpan.day
             }
         } else {
-            // Each is of another app, so that a new app's shard is soon the fullest.
+            // Each is of another app, so that a new app soon has the most.
             last.rows = (100..<100 + tombstonesMax).map {
                 let key = Names.instance(app: $0, zone: Host.zoneName(0), provider: 0)
                 return tombstone(of: key, at: now - 36 * TimeSpan.hour)

@@ -77,6 +77,8 @@ extension API {
         /// The nodes that have not responded.
         package var unheard: [String] = []
         package var isFailingOpen = false
+        /// Events up to this time may be missing.
+        package var cutUntil: WallTime?
 
         package init() {}
 
@@ -86,6 +88,7 @@ extension API {
             member("evictions_paused", &isSelfPreserving)
             member("unheard", &unheard)
             member("failing_open", &isFailingOpen, .sparse)
+            member("cut_until", &cutUntil, .sparse)
         }
     }
 }
@@ -129,5 +132,6 @@ extension API.Story {
         isSelfPreserving = report.isSelfPreserving
         unheard = report.unheard
         isFailingOpen = report.isFailingOpen
+        cutUntil = report.cutUntil
     }
 }
