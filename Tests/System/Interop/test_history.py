@@ -95,6 +95,6 @@ def test_the_end_of_a_load_test_is_no_problem(programs, tmp_path):
     node = start_node(programs, tmp_path)
     for env in "bench-1", "dev":
         register(node, "shop", "h1", "http://10.0.0.1:80", env, "sh001")
-        command(node, "drain", "shop", "h1", "--env", env, "--for", "1h", "--reason", "x", "--force")
+        command(node, *f"drain shop h1 --env {env} --for 1h --reason x --force".split())
     problems = command(node, "status", code=1)
     assert "dev/shop" in problems and "bench-1/shop" not in problems

@@ -46,6 +46,8 @@ final class ResurrectionChecker: Checker {
             held[place] = instance.version
             if registers[place]?.time != instance.registered { remember(register: instance, place) }
         case .removed(let key):
+            // A full table drops the tombstones of a load test, however recent they are.
+            if key.app.isOfLoadTest, world.options.faults.contains(.tightLimits) { break }
             let place = place(host, key)
             cancelled[place] = max(cancelled[place] ?? .min, registers[place]?.version ?? .min)
         case .added(let instance):
