@@ -59,7 +59,7 @@ struct EventRing {
     }
 
     /// The remembered events from number `first` on.
-    func places(from first: Int) -> some BidirectionalCollection<EventQuota.Place> {
+    func places(from first: Int) -> some Collection<EventQuota.Place> {
         var (low, high) = (0, order.count)
         while case let middle = (low + high) / 2, low < high {
             if order[middle].number < first { low = middle + 1 } else { high = middle }
@@ -76,8 +76,9 @@ struct EventRing {
         func keepLatest() {
             found = Array(found.sorted { self[$0].time > self[$1].time }.prefix(countMax))
         }
-        for (_, slot) in places(from: 0).reversed()
-        where self[slot].time > tooEarly && fits(self[slot]) {
+        // Not `places`: a reversed lazy filter seeks its start again at each step.
+        for (number, slot) in order.reversed()
+        where quota.holds((number, slot)) && self[slot].time > tooEarly && fits(self[slot]) {
             found.append(slot)
             guard found.count == 2 * countMax else { continue }
             keepLatest()
