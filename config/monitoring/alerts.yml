@@ -40,7 +40,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "no node gives Prometheus /metrics/apps, so no alert for an app can fire"
-      # The next three rules need a job that scrapes /metrics/apps, and at most one fires for an app.
+      # The next three rules need a job that scrapes /metrics/apps. At most one fires for an app.
       # With max, one node that is cut off raises no alert. The envs bench-* are load tests.
       - alert: DiscoveryAppDown
         expr: >-
