@@ -48,7 +48,7 @@ def test_the_commands_print_what_the_readme_shows(programs, tmp_path, target, bu
                 stderr=screen, start_new_session=True)
         return shell, lambda: timeless((tmp_path / name).read_text())
 
-    start = re.search(rf"^make {target}\b", readme, re.M)[0]
+    start = re.search(rf"\bmake {target}\b", readme)[0]
     terminal("first", f"{start} --file '{ROOT}/Makefile' --include-dir '{ROOT}' "
              "--assume-old trial --assume-old try-build")
     eventually(lambda: get("http://127.0.0.1:7171/discovery/nodes"))
