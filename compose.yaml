@@ -6,7 +6,8 @@ x-environment: &environment
   DEPLOY_ENV: dev
   DISCOVERY_NODES: node1:7171,node2:7171,node3:7171
 
-# Only node1 builds the image, and the other containers wait for it.
+# Only node1 builds the image, if it is missing, and the other containers wait for it. After a
+# change of the sources, run `docker compose up --build`.
 x-container: &container
   image: discovery:demo
   pull_policy: never
@@ -27,8 +28,6 @@ services:
   node1:
     <<: *node
     build: .
-    # Otherwise the demo would keep running the old program after an update of the sources.
-    pull_policy: build
     hostname: node1
     depends_on: []
     ports:

@@ -36,9 +36,13 @@ def test_github_is_told_of_a_test_that_lacks_its_program():
     assert re.search(r"(?m)^::warning .*actionlint", done.stdout), done.stdout
 
 
-def test_the_demo_builds_its_image_at_each_start():
+def test_the_demo_builds_its_image_once():
     services = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"].values()
-    assert [each["pull_policy"] for each in services if "build" in each] == ["build"]
+    assert [each["pull_policy"] for each in services if "build" in each] == ["never"]
+
+
+def test_the_settings_of_the_demo_are_no_input_of_the_build():
+    assert {"compose.yaml", "config/demo"} <= set((ROOT / ".dockerignore").read_text().splitlines())
 
 
 def test_the_demo_publishes_its_ports_on_loopback_only():
