@@ -4,7 +4,7 @@
 set -uo pipefail
 shopt -s lastpipe
 
-declare -ri progress_seconds=20
+declare -ri progress_seconds=${PROGRESS_SECONDS:-20}
 if [[ ! ${HANG_SECONDS:=900} =~ ^[1-9][0-9]*$ ]]; then
     echo "HANG_SECONDS is $HANG_SECONDS; it must be a whole number above 0" >&2
     exit 2
@@ -43,23 +43,39 @@ give_up() {
 # up to the next event, and so is whatever the compiler says.
 condense() {
     local -i shown=$SECONDS is_shown=1 counted=$((passed + failed + skipped))
-    local -i command last_end=$SECONDS
-    local line progress='' opening='^◇ Test (.*) started\.$'
+    local -i command last_end=$SECONDS begun=0 cases=0 result
+    local line rest part='' progress='working' opening='^◇ Test (.*) started\.$'
     local closing='^[^ ]+ Test (.*) (passed|failed) after '
     read -r command
-    # A status above 128 is a time-out.
-    while IFS= read -r -t "$hang_seconds" line || (($? > 128)) || [ -n "$line" ]; do
+    while true; do
+        if ((SECONDS - shown >= progress_seconds)); then
+            shown=$SECONDS
+            if ((began)); then
+                progress="$begun tests and $cases cases begun"
+                if ((passed + failed > 0)); then progress+=", $((passed + failed)) ended in all"; fi
+            fi
+            echo "  ... $((SECONDS - start)) s: $progress"
+        fi
+        IFS= read -r -t 1 rest
+        result=$? line=$part$rest part=''
+        # A status above 128 is a time-out, which can come in the middle of a line.
+        if ((result > 128)); then
+            part=$line line=''
+        elif ((result != 0)) && [ -z "$line" ]; then
+            return
+        fi
         if [[ $line =~ $closing ]]; then
             running[${BASH_REMATCH[1]% with [0-9]* test case*}]+=-1 last_end=$SECONDS
         elif [[ $line == '◇ Test case '* ]]; then
             # A case has no line for its end, but the next case begins.
-            last_end=$SECONDS
+            cases+=1 last_end=$SECONDS
         elif [[ $line != '◇ Test run '* && $line =~ $opening ]]; then
-            running[${BASH_REMATCH[1]}]+=1
+            running[${BASH_REMATCH[1]}]+=1 begun+=1
         elif ((began && SECONDS - last_end >= hang_seconds)); then
             give_up "$command"
             return
         fi
+        if ((result > 128)); then continue; fi
         case $line in
         '◇ Test run started'*) began=1 is_shown=0 last_end=$SECONDS ;;
         # What a test prints can cut another's line in two, so the run's own count decides.
@@ -78,11 +94,6 @@ condense() {
         'Building for '* | 'Build '*'complete!'*) ;;
         *) if ((is_shown)); then printf '%s\n' "$line"; else printed+=("$line"); fi ;;
         esac
-        if ((SECONDS - shown >= progress_seconds)); then
-            shown=$SECONDS
-            if ((began)); then progress="$((passed + failed)) tests so far"; fi
-            echo "  ... $progress"
-        fi
     done
 }
 

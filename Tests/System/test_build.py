@@ -322,6 +322,13 @@ class Runner(unittest.TestCase):
             ended = run("Tests/Scripts/quietly.sh", "Tests", events, GITHUB_ACTIONS=value)
             self.assertEqual("::warning" in ended.stdout, bool(value), ended.stdout)
 
+    def test_progress_is_shown_before_any_test_has_ended(self):
+        events = ("echo '◇ Test run started.'; echo '◇ Test a started.'; printf '✔ Test run '; "
+                  "sleep 3; echo 'with 1 test passed'")
+        ended = run("Tests/Scripts/quietly.sh", "Tests", events, PROGRESS_SECONDS="1")
+        self.assertIn("1 tests and 0 cases begun", ended.stdout)
+        self.assertIn("1 passed, 0 failed", ended.stdout)
+
     def test_a_silent_build_is_no_hang(self):
         ended = run("Tests/Scripts/quietly.sh", "Building", "sleep 2", "Tests",
                     "echo '✔ Test run with 1 test passed'", HANG_SECONDS="1")
