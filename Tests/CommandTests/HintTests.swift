@@ -37,6 +37,7 @@ struct HintTests {
         ]
         #expect(headings == ["options"] + tasks)
         #expect(!help.contains("\n  drains ") && Parsed("drains").command != nil)
+        #expect(help.contains("\n  nodes "))
     }
 
     @Test func `the help of drain leads to the command for a machine`() throws {

@@ -13,7 +13,7 @@ package enum ClientCommands {
             subcommands: [
                 StatusCommand.self, AppsCommand.self, FetchCommand.self, WhyCommand.self,
                 WaitCommand.self, EventsCommand.self, ConsumersCommand.self, BalanceCommand.self,
-                TopCommand.self, DiffCommand.self,
+                TopCommand.self, DiffCommand.self, NodesCommand.self,
             ]),
         CommandGroup(
             name: "Register",
@@ -38,8 +38,6 @@ package enum ClientCommands {
             name: "Back up",
             subcommands: [BackupCommand.self, RestoreCommand.self]),
         CommandGroup(
-            name: "Covered by rules and status",
-            subcommands: [DrainsCommand.self, NodesCommand.self],
-            isListed: false),
+            name: "Covered by rules", subcommands: [DrainsCommand.self], isListed: false),
     ]
 }
