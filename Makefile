@@ -77,10 +77,10 @@ IN_TRIAL = --scratch-path $(TRIAL)
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 APT_INSTALL := config/deps.sh
 SWIFT_SOURCES := Package.swift Sources Tests bench
-# The linters cover all scripts but those that release 1.0.0 had already.
-OLD_SCRIPTS := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
+# The linters cover all scripts but these.
+UNLINTED := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
     %/site/parts.js
-scripts = $(filter-out $(OLD_SCRIPTS), \
+scripts = $(filter-out $(UNLINTED), \
     $(shell find Sources Tests bench config docs -name '.build*' -prune -o -name '*.$(1)' -print))
 # With FROM_TESTS=1, `make install-check` takes the program of `make test-all` and saves a build.
 INSTALLED = $(if $(FROM_TESTS),.build-all/debug,.build/release)
