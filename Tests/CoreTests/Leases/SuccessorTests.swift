@@ -119,7 +119,7 @@ import Testing
         let version = try #require(fleet.test.held("new")?.version)
         changes.renew(key("new"), version: version, age: 50 * TimeSpan.second)
         fleet.test.hear(changes)
-        #expect(!fleet.test.notes.contains { if case .superseded = $0 { true } else { false } })
+        #expect(!fleet.test.notes.contains { if case .takenOver = $0 { true } else { false } })
     }
 
     @Test func `a partition right after a common start is protected`() {

@@ -83,7 +83,7 @@ struct SuccessorDetector {
                 if isolatesApps, !isSibling { break }
                 if !isTwin, vacancies.isShared(address, in: leases) { break }
                 leases.setUncounted(.replaced, of: old)
-                step.log(.superseded(overdue.key, by: new.key))
+                step.log(.takenOver(overdue.key, by: new.key))
                 if isSibling { leases.setClaim(.address, of: slot) }
             }
         }
@@ -116,7 +116,7 @@ struct SuccessorDetector {
         let since = renewed - overlap
         if vacancies.takeDeparture(from: home, since: since) { return }
         leases.setUncounted(.replaced, of: old)
-        step.log(.superseded(predecessor.key, by: new.key))
+        step.log(.takenOver(predecessor.key, by: new.key))
     }
 
     /// The hash of env, app and zone.

@@ -42,7 +42,7 @@ package enum Note: Sendable {
     /// The instance was evicted `age` after its last renewal.
     case evicted(InstanceKey, age: TimeSpan, uncounted: UncountedReason?)
     /// A newer instance has replaced this overdue one, which goes when its lease ends.
-    case superseded(InstanceKey, by: InstanceKey)
+    case takenOver(InstanceKey, by: InstanceKey)
     /// Another node had evicted the instance, so this one did too, `age` after the
     /// last renewal it knows of.
     case evictedElsewhere(InstanceKey, age: TimeSpan)

@@ -70,10 +70,10 @@ extension Node {
             guard let key = InstanceKey(app, zone: Array(zone.utf8), hostname: hostname) else {
                 continue
             }
-            let isOrdered =
+            let hasAction =
                 registry.traffic.rules.isDrained(key)
                 || !actionLog(of: key, nil, at: pauses.lastStep).actions.isEmpty
-            keys.insert(key, at: isOrdered ? 0 : keys.count)
+            keys.insert(key, at: hasAction ? 0 : keys.count)
         }
         return keys
     }

@@ -74,11 +74,11 @@ extension Node {
             state.actionVersions?.isClientWaiting = isClientWaiting
             return false
         }
-        var ordered = state
-        guard ordered.setActions(log, clientStatus: state.clientStatus, settings) else {
+        var completed = state
+        guard completed.setActions(log, clientStatus: state.clientStatus, settings) else {
             return false
         }
-        (state, record.version) = (ordered, record.version.next)
+        (state, record.version) = (completed, record.version.next)
         return true
     }
 

@@ -6,8 +6,8 @@ extension Instance {
         if clientStatus != new.clientStatus {
             parts.append(new.clientStatus == .up ? "status: up" : "status: waiting")
         }
-        let ordered = OperatorActions.Kind.allCases.filter { actions[$0] != new.actions[$0] }
-        parts += ordered.map { "\($0) \(new.actions[$0] == nil ? "ends" : "begins")" }
+        let changed = OperatorActions.Kind.allCases.filter { actions[$0] != new.actions[$0] }
+        parts += changed.map { "\($0) \(new.actions[$0] == nil ? "ends" : "begins")" }
         if content != new.content {
             let (before, after) = (content.unpacked, new.content.unpacked)
             if before.version != after.version {
@@ -18,7 +18,7 @@ extension Instance {
                 parts.append("addresses: " + after.addrs.map(Self.text).joined(separator: " "))
             }
             // Operator actions are kept in the metadata, and are named above.
-            let keys = ordered.isEmpty ? Self.changedKeys(before.metadata, after.metadata) : []
+            let keys = changed.isEmpty ? Self.changedKeys(before.metadata, after.metadata) : []
             if !keys.isEmpty {
                 parts.append("metadata: " + keys.map(Self.text).joined(separator: " "))
             }

@@ -35,7 +35,7 @@ struct NodeLog: Sendable {
             logger.info(
                 "instance evicted: its lease ran out",
                 metadata: fields(of: key, and: ["silent_seconds": "\(age / TimeSpan.second)"]))
-        case .superseded(let key, let new):
+        case .takenOver(let key, let new):
             logger.info(
                 "instance replaced: it goes when its lease ends",
                 metadata: fields(of: key, and: ["by": text(new.packed[new.hostname.range])]))

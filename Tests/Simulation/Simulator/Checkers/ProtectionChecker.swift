@@ -115,7 +115,7 @@ final class ProtectionChecker: Checker {
             if holdings[host.index]?.keys.remove(key) != nil {
                 holdings[host.index]?.removals.append((world.now, zones(of: key, at: host, world)))
             }
-        case .superseded(let key, _): holdings[host.index]?.replaced.insert(key)
+        case .takenOver(let key, _): holdings[host.index]?.replaced.insert(key)
         case .protectionEntered(let scope, _, _, _): protected.insert(place(scope, host))
         case .protectionLeft(let scope, _, _, _):
             protected.remove(place(scope, host))

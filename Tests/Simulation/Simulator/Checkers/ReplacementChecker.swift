@@ -23,7 +23,7 @@ final class ReplacementChecker: Checker {
         case .added(let instance):
             successors.remove(place(instance.key))
             replaced.remove(place(instance.key))
-        case .superseded(let old, let new):
+        case .takenOver(let old, let new):
             replaced.insert(place(old))
             let what = "\(host.name) lets \(Names.text(new)) replace \(Names.text(old))"
             let homes = [old, new].map { $0.packed[..<$0.hostname.range.lowerBound].dropLast() }
