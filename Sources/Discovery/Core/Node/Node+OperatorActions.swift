@@ -45,9 +45,10 @@ extension Node {
         return log.isEmpty || state.setActions(log, clientStatus: status, settings)
     }
 
-    /// An instance's own report outdoes only the operator actions that its node knows of. All
-    /// reports after one action get the same odd version, so the newest record decides between
-    /// them.
+    /// An instance's own report outdoes only the operator actions that its node knows of, so its
+    /// version comes from theirs and not from the clock. Setting the lowest bit changes nothing the
+    /// second time: all reports after one action get the same version, and the newest record
+    /// decides between them. The bit marks nothing, as an operator's version can be odd too.
     private func ownReportVersion(at slot: Slot) -> RecordVersion {
         let (held, known) = (registry[slot], registry.actionLog(of: slot).versions.override)
         let isOperators = held.actions.override != nil && !held.content.hasOwnOverride
