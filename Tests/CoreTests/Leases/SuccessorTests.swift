@@ -111,15 +111,20 @@ import Testing
         #expect(fleet.test.hosts().filter { $0 != "new" } == ["old1", "old2", "old3"])
     }
 
-    @Test func `a renewal that another node reports late replaces nobody`() throws {
+    @Test(arguments: [false, true])
+    func `a renewal at another node replaces an instance unless it is reported late`(
+        isLate: Bool
+    ) throws {
         let fleet = Fleet(["old1", "old2", "old3"])
         fleet.start("new")
         fleet.test.wait(61 * TimeSpan.second)
         var changes = Changes(isSameZone: true)
         let version = try #require(fleet.test.held("new")?.version)
-        changes.renew(key("new"), version: version, age: 50 * TimeSpan.second)
+        let age = isLate ? 50 * TimeSpan.second : TimeSpan.zero
+        changes.renew(key("new"), version: version, age: age)
         fleet.test.hear(changes)
-        #expect(!fleet.test.notes.contains { if case .takenOver = $0 { true } else { false } })
+        let isNoted = fleet.test.notes.contains { if case .takenOver = $0 { true } else { false } }
+        #expect(isNoted != isLate)
     }
 
     @Test func `a partition right after a common start is protected`() {

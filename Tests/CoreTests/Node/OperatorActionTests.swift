@@ -152,6 +152,7 @@ import Testing
         _ = rig["d1"].cancelling("a")
         rig.run(seconds: 1)
         report(.up, at: "d2")
+        #expect(causes == [nil, []])
         endPartition()
         #expect(causes == [nil, nil])
     }
