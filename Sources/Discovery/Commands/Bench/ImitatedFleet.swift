@@ -26,7 +26,7 @@ final class ImitatedFleet {
         let timestamp: Int64
     }
 
-    let env = "bench-" + String(UInt32.random(in: 0x1000_0000 ... .max), radix: 16)
+    let env = AppKey.loadTestPrefix + String(UInt32.random(in: 0x1000_0000 ... .max), radix: 16)
     /// The first so many apps have the consumers and the changes.
     let watchedCount: Int
     private(set) var heartbeats = BenchHistogram()

@@ -182,7 +182,7 @@ struct AppPattern: Sendable, Hashable, CustomStringConvertible {
 
     /// Nil unless there is an env, a slash and an appid, and a star at the end only.
     init?(_ text: String) {
-        isForLoadTests = text == "bench-*/*"
+        isForLoadTests = text == "\(AppKey.loadTestPrefix)*/*"
         let stars = text.utf8.count { $0 == UInt8(ascii: "*") } - (isForLoadTests ? 1 : 0)
         isPrefix = text.hasSuffix("*")
         guard stars == (isPrefix ? 1 : 0), let slash = text.firstIndex(of: "/"),
@@ -209,7 +209,8 @@ struct AppPattern: Sendable, Hashable, CustomStringConvertible {
 
     private func covers(_ env: Span<UInt8>) -> Bool {
         guard isForLoadTests else { return self.env.holdsSame(as: env) }
-        return env.extracting(first: "bench-".utf8.count).holds("bench-")
+        let prefix = AppKey.loadTestPrefix
+        return env.extracting(first: prefix.utf8.count).holdsSame(as: prefix.utf8.span)
     }
 }
 
