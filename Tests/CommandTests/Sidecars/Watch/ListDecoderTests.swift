@@ -1,5 +1,5 @@
+import DiscoveryCore
 import DiscoveryWire
-import TestSupport
 import Testing
 
 @testable import DiscoveryCommands
