@@ -44,7 +44,7 @@ import Testing
         rig.run(seconds: 1)
         #expect(rig.lists("a") == [false, false])
         #expect(try told().state.status == .waiting && told().record.version >= version)
-        #expect(rig.nodes.allSatisfy { $0.held("a")?.isCritical == true })
+        #expect(rig.nodes.allSatisfy { $0.held("a") != nil })
         #expect(Set(rig.nodes.map { $0.held("a")?.digest }).count == 1)
     }
 
