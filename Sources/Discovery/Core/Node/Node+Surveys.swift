@@ -94,7 +94,7 @@ extension Node {
         case .why(let found): respond(to: found, unheard: unheard, in: &step)
         case .consumers(let id, var report):
             report.unheard = unheard
-            let view = watches.catalogs.viewOfAllEnvs(of: registry, at: step.now)
+            let view = watches.catalogOfAllEnvs(of: registry, at: step.now)
             step.respond(to: id, .consumers(report, view))
         case .splitUpdate(var preview, let latest):
             preview.hasUnreachablePeer = !unheard.isEmpty

@@ -205,5 +205,10 @@ struct Watches {
         }
     }
 
+    mutating func catalogOfAllEnvs(of registry: borrowing Registry, at now: Instant) -> CatalogView
+    {
+        catalogs.viewOfAllEnvs(of: registry, at: now)
+    }
+
     func catalogLatest(of env: [UInt8]) -> Int64 { catalogs.latest(of: env) }
 }
