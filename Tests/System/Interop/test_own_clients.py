@@ -132,3 +132,12 @@ def test_the_consumer_of_the_guide_follows_weights_changes_and_a_restart(program
     start_node(programs, tmp_path, address=node)
     register(node, "stock", "new", "http://new:80", "dev", "local")
     eventually(lambda: set(next_calls(50)) == {"http://new:80"})
+
+    def has_stopped():
+        before = calls.read_text()
+        for _ in range(50):
+            instances(node, "stock", "dev")
+        return calls.read_text() == before
+
+    post(node, "cancel", env="dev", zone="local", appid="stock", hostname="new")
+    eventually(has_stopped)
