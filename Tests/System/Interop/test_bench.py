@@ -228,7 +228,7 @@ def test_ctrl_c_deregisters(programs, tmp_path):
     assert imitated(node) == []
 
 
-def test_a_killed_run_delays_no_eviction_in_another_env(programs, tmp_path):
+def test_a_killed_run_delays_no_eviction_in_another_env_and_is_no_problem(programs, tmp_path):
     node = start_node(programs, tmp_path, "registry.lease_seconds = 5")
     for number in range(10):
         register(node, "shop", number, f"http://{number}.invalid", "dev", "sh001",
@@ -239,6 +239,7 @@ def test_a_killed_run_delays_no_eviction_in_another_env(programs, tmp_path):
     post(node, "register", appid="lost", hostname="a", addrs="a", env="dev", zone="sh001", status=1)
     eventually(lambda: instances(node, "lost", "dev") == {}, 30)
     assert len(imitated(node)) >= 200
+    assert "evictions_paused" not in get(f"http://{node}/discovery/status")
 
 
 @pytest.mark.parametrize("limit, message", [

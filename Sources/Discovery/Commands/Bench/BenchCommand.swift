@@ -75,7 +75,8 @@ struct BenchCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let signals = SignalQueue()
         let plan = LoadPlan(
-            instances: instances ?? 1_000, consumers: consumers ?? (instances ?? 100_000) / 10,
+            instances: instances ?? 1_000,
+            consumers: consumers ?? max(1, (instances ?? 100_000) / 10),
             changesPerSecond: changes, renewal: renewEvery.span,
             duration: length?.span ?? (instances == nil ? 3 * TimeSpan.second : .minute),
             saturates: instances == nil)

@@ -74,7 +74,7 @@ struct MomentArgument: ExpressibleByArgument {
     }
 
     func checkPast(_ flag: String) throws {
-        if isDate, behind.milliseconds <= 0 {
+        if isDate, behind.milliseconds < 0 {
             throw ValidationError("A date after \(flag) must lie in the past.")
         }
         try behind.check(flag, in: 1...36_500 * 86_400_000)

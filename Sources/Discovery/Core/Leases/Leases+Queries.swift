@@ -49,9 +49,17 @@ extension Leases {
     /// The permanent instances that no client renews, in ascending order.
     var unrenewed: [Slot] { permanents.filter { self[$0].state == .none }.sorted() }
 
-    /// The sums over all envs.
+    /// Whether an env for which `isMeant` holds, or one of its zones, is in self-preservation.
+    func protects(_ isMeant: (Env) -> Bool) -> Bool {
+        troubled.lazy.map { zones[Int($0)] }.contains { zone in
+            let env = envs[zone.env]
+            return isMeant(env) && (env.guardState.isProtected || zone.guardState.isProtected)
+        }
+    }
+
+    /// The sums over all envs but those of load tests, whose end must page nobody.
     var significant: SelfPreservation.Numbers {
-        let all = envs.map(\.guardState.counts.significant)
+        let all = envs.filter { !$0.isOfLoadTest }.map(\.guardState.counts.significant)
         return .init(
             expected: all.reduce(0) { $0 + $1.expected }, overdue: all.reduce(0) { $0 + $1.overdue }
         )

@@ -44,6 +44,8 @@ extension Leases {
         var budget: EvictionBudget
         /// After a self-preservation, the last clients have until then to renew.
         var graceEnd = Instant.min
+
+        var isOfLoadTest: Bool { name.utf8.starts(with: AppKey.loadTestPrefix.utf8) }
     }
 
     /// The leases of one env in one zone.

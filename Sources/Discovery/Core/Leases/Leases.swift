@@ -21,7 +21,7 @@ struct Leases {
     private var envNumbers = ScopeNumbers()
     /// Zones with overdue instances, and zones that are still protected. A check looks only at
     /// these, however many zones there are.
-    private var troubled: [UInt32] = []
+    private(set) var troubled: [UInt32] = []
     private(set) var isSelfPreserving = false
     /// Exempt instances whose lease is over.
     private(set) var unprotected = Queue<Lapse>()

@@ -131,8 +131,8 @@ extension Node {
     }
 
     mutating func evict(_ slot: Slot, version: RecordVersion, in step: inout Step) {
-        step.journal.statistics.evictions += 1
         let (key, now) = (registry[slot].key, step.now)
+        if !key.app.isOfLoadTest { step.journal.statistics.evictions += 1 }
         let isReplaced = leases[slot].uncounted == .replaced
         step.record(
             .evicted, key, version: version,

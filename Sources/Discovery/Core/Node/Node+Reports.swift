@@ -116,7 +116,8 @@ extension Node {
             drains: drainCount, traffic: registry.trafficFigures, health: healthReport,
             expected: expectedCount,
             overdue: overdueCount,
-            isSelfPreserving: isSelfPreserving, isProtectedAtStart: isProtectedAtStart,
+            isSelfPreserving: leases.protects { !$0.isOfLoadTest },
+            isProtectedAtStart: isProtectedAtStart,
             withholdsLists: withholdsLists,
             isStopping: isStopping,
             isJoining: isJoining, isFlushed: isFlushed, unsaved: unsavedCount,
@@ -140,9 +141,10 @@ extension Node {
     }
 
     mutating func respond(to survey: EventSurvey, unheard: [String], in step: inout Step) {
+        let env = survey.query.app.packed[survey.query.app.env.range]
         var report = EventReport(
             events: survey.events, unheard: unheard, rows: rows(of: survey.query, at: step.now),
-            isSelfPreserving: leases.isSelfPreserving)
+            isSelfPreserving: leases.protects { $0.name.utf8.elementsEqual(env) })
         let cut = max(survey.cutUntil, step.journal.events.forgottenUntil(of: survey.query.app))
         report.cutUntil = cut > .min ? cut : nil
         report.isFailingOpen = checks.isFailingOpen(survey.query.app)
