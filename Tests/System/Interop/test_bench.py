@@ -24,9 +24,10 @@ GENEROUS = ["--heartbeat-p99", "10s", "--heartbeat-max", "10s", "--change-p99", 
 
 def start(programs, nodes, *words, **variables):
     server = ["--server", ",".join(nodes)] if nodes else []
+    # A shell's background job inherits an ignored SIGINT, and the command respects that.
     return programs.start(
-        DISCOVERY, "bench", "--json", *server, *words, stdout=subprocess.PIPE,
-        env=os.environ | variables)
+        "env", "--default-signal=INT", DISCOVERY, "bench", "--json", *server, *words,
+        stdout=subprocess.PIPE, env=os.environ | variables)
 
 
 def result(bench):
