@@ -20,7 +20,7 @@ struct BenchLoad {
 
     /// The exit status: 1 if a scenario failed. A figure that was not reached is not a failure.
     private static func run(_ options: Options) throws -> Int32 {
-        // No node may find a default store in the home folder.
+        // No `forward` may keep its default state in the home folder.
         let state = try TemporaryFolder()
         defer { withExtendedLifetime(state) {} }
         unsafe setenv("XDG_STATE_HOME", state.path, 1)

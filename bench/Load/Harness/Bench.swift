@@ -52,8 +52,10 @@ struct Bench {
     }
 
     /// Registers the first `count` instances of the fleet and checks that its first app has them.
+    /// The store's work for them does not reach into the measurement.
     func fill(_ node: Server, _ fleet: Fleet, count: Int) throws {
         try sendAll(fleet.register(), Numbers(count: count), to: node)
         try verify(fleet, holds: min(count, fleet.perApp), in: node)
+        try node.waitUntilStored()
     }
 }

@@ -180,12 +180,28 @@ struct Launcher {
     var options: Options
     let cores = Cores()
 
+    /// Where a node keeps its records. A node on port 0 has no default store, so it is given one.
+    enum Store {
+        case new
+        case kept(TemporaryFolder)
+        case absent
+
+        func folder() throws -> TemporaryFolder? {
+            switch self {
+            case .new: try TemporaryFolder()
+            case .kept(let folder): folder
+            case .absent: nil
+            }
+        }
+    }
+
     /// A node of the one zone; without `seeds` it has nobody to join. `shared`: one of a cluster's,
     /// which have a core each if there are so many, else all of them the same. `port`: where it
     /// is to listen; then the caller waits for that.
     func node(
         loops: Int = 1, counter: TemporaryFile? = nil, host: String = "bench",
-        seeds: [UInt16] = [], shared: Bool = false, settings: String = "", port: UInt16? = nil
+        seeds: [UInt16] = [], shared: Bool = false, settings: String = "", port: UInt16? = nil,
+        store: Store = .new
     ) throws -> Server {
         let engine = options.engine.map { "httpServer.engine = \"\($0.rawValue)\"" } ?? ""
         let configuration = try TemporaryFile(
@@ -205,13 +221,14 @@ struct Launcher {
         let coreCount =
             shared && cores.fit(servers: Cluster.nodeCount) ? Cluster.nodeCount : loops
         cores.pinGenerator(besides: coreCount)
-        return try Server(
+        let folder = try store.folder()
+        let node = try Server(
             Server.Launch(
                 name: "the node",
                 arguments: [
                     options.server, "serve", "--config", configuration.path,
                     "--listen", "127.0.0.1:\(port ?? 0)", "--admin", "127.0.0.1:0",
-                    "--loops", "\(loops)",
+                    "--loops", "\(loops)", "--store", folder?.path ?? "none",
                     "--zone", "sh001", "--env", "dev", "--host", host,
                 ] + seeds.flatMap { ["--node", "127.0.0.1:\($0)"] },
                 files: [configuration], cores: cores.forServer(coreCount),
@@ -219,6 +236,8 @@ struct Launcher {
                 adminMarker: "admin on 127.0.0.1:", waits: port == nil,
                 preload: counter.map { (options.callCount, $0.path) },
                 recordsProfile: options.isTraining))
+        node.store = folder
+        return node
     }
 
     private static let nginxProgram = "/usr/sbin/nginx"

@@ -84,6 +84,12 @@ extension Bench {
             added.host = "slice\(10_000 + slices)"
             return try generator.closedLoop(added.register(), until: .requests(count))
         }
+        // Otherwise a store would write the last registers during the untimed cancels. The baseline
+        // gets the same pauses.
+        let admin = holds == nil ? nil : try server.admin
+        side.isSettled = {
+            try admin.map { try Gauge.sum(of: "discovery_store_unsaved", $0) == 0 } ?? true
+        }
         guard let holds else { return side }
         side.undo = {
             // Only while warming up: the list of a large app would empty the processor's caches.

@@ -12,20 +12,14 @@ struct Cluster {
 
     /// Each node is told of those before it and hears of the others from them, so no port has to be
     /// known before its node listens. `counters`: of allocations, for the first nodes.
-    init(
-        _ launcher: Launcher, counters: [TemporaryFile] = [], settings: String = "",
-        hasStores: Bool = false
-    ) throws {
+    init(_ launcher: Launcher, counters: [TemporaryFile] = [], settings: String = "") throws {
         var nodes: [Server] = []
         for index in 0..<Self.nodeCount {
-            let folder = hasStores ? try TemporaryFolder() : nil
-            let store = folder.map { "[store]\nfolder = \"\($0.path)\"\n" } ?? ""
             nodes.append(
                 try launcher.node(
                     counter: index < counters.count ? counters[index] : nil,
                     host: "bench-\(index + 1)", seeds: nodes.map(\.port), shared: true,
-                    settings: store + settings))
-            nodes[index].store = folder
+                    settings: settings))
         }
         self.nodes = nodes
         admins = try nodes.map { try $0.admin }

@@ -19,8 +19,8 @@ extension Bench {
                 try pacedAgainstNginx { [try launcher.node()] }
                     .costRow($0, Self.names.nginx, atMost: 1.3)
             }
-            rows += try selected("paced heartbeats, three nodes with stores against nginx") {
-                try pacedAgainstNginx { try storingNodes(launcher) }.costRow($0, Self.names.nginx)
+            rows += try selected("paced heartbeats, three nodes against nginx") {
+                try pacedAgainstNginx { try threeNodes(launcher) }.costRow($0, Self.names.nginx)
             }
         }
         if options.other.isEmpty {
@@ -30,12 +30,12 @@ extension Bench {
             try comparePaced { try (heartbeats([launcher.node()]), heartbeats([other.node()])) }
                 .costRow($0, Self.names.other)
         }
-        rows += try selected("paced heartbeats, three nodes with stores against the other build") {
+        rows += try selected("paced heartbeats, three nodes against the other build") {
             try comparePaced {
-                try (heartbeats(storingNodes(launcher)), heartbeats(storingNodes(other)))
+                try (heartbeats(threeNodes(launcher)), heartbeats(threeNodes(other)))
             }.costRow($0, Self.names.other)
         }
-        for (name, count) in [("one node", 1), ("three nodes with stores", Cluster.nodeCount)] {
+        for (name, count) in [("one node", 1), ("three nodes", Cluster.nodeCount)] {
             rows += try selected("paced polls, \(name) against the other build") {
                 try polls($0, [launcher, other], count)
             }
@@ -43,8 +43,8 @@ extension Bench {
         return rows
     }
 
-    private func storingNodes(_ launcher: Launcher, settings: String = "") throws -> [Server] {
-        try Cluster(launcher, settings: settings, hasStores: true).nodes
+    private func threeNodes(_ launcher: Launcher, settings: String = "") throws -> [Server] {
+        try Cluster(launcher, settings: settings).nodes
     }
 
     // MARK: Heartbeats
@@ -121,7 +121,7 @@ extension Bench {
             let order = start.isMultiple(of: 2) ? Array(builds.indices) : builds.indices.reversed()
             let sides = try order.map { builds[$0] }.map {
                 nodeCount == 1
-                    ? [try $0.node(settings: settings)] : try storingNodes($0, settings: settings)
+                    ? [try $0.node(settings: settings)] : try threeNodes($0, settings: settings)
             }
             for nodes in sides { try fillAll(nodes) }
             var pollers = try Pollers(sides, count: clientCount, holdSeconds: periodSeconds)

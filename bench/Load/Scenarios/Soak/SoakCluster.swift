@@ -34,8 +34,6 @@ final class SoakCluster {
 
     private func launch(_ index: Int) throws -> Server {
         let settings = """
-            [store]
-            folder = "\(folders[index].path)"
             [checks]
             allow = ["127.0.0.1"]
             [envoy]
@@ -43,7 +41,7 @@ final class SoakCluster {
             """
         return try launcher.node(
             host: "soak-\(index + 1)", seeds: ports, shared: true, settings: settings,
-            port: ports[index])
+            port: ports[index], store: .kept(folders[index]))
     }
 
     func kill(_ index: Int) {

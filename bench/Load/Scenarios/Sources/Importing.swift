@@ -93,8 +93,7 @@ extension Bench {
     }
 
     private func importing(_ count: Int) throws -> (rows: [Row], changeCost: Double) {
-        let (api, store) = (try SliceServer(), try TemporaryFolder())
-        let node = try launcher.node(settings: "[store]\nfolder = \"\(store.path)\"")
+        let (api, node) = (try SliceServer(), try launcher.node())
         let (admin, pages) = (
             try node.admin, SliceServer.pages(ofSlices: count / SliceServer.podsPerSlice)
         )
@@ -138,7 +137,6 @@ extension Bench {
         )
         importer.crash()
         try node.stop()
-        withExtendedLifetime(store) {}
         let rows = [
             Row(
                 what: "importing \(count) pods", reach: "<= \(10 * scale) s, \(100 * scale) MB",

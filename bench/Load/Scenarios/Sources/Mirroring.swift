@@ -1,6 +1,6 @@
 import Glibc
 
-/// `discovery mirror consul` between a real Consul and a node with a store.
+/// `discovery mirror consul` between a real Consul and a node.
 extension Bench {
     private static let mirroredCount = 20_000
 
@@ -22,9 +22,7 @@ extension Bench {
         try Rival.waitForLeader(at: consul.server)
         try fill(consul.server, perService: perService)
 
-        let store = try TemporaryFolder()
-        let node = try launcher.node(
-            settings: "[consul]\nenabled = true\n[store]\nfolder = \"\(store.path)\"")
+        let node = try launcher.node(settings: "[consul]\nenabled = true")
         let (admin, start) = (try node.admin, now())
         let mirror = try Server(
             Server.Launch(
@@ -44,7 +42,6 @@ extension Bench {
         let megabytes = try mirror.peakResidentBytes() / 1_000_000
         mirror.crash()
         try node.stop()
-        withExtendedLifetime(store) {}
         let first = Row(
             what: what, reach: "<= 15 s", measured: "\(duration(time)), \(megabytes) MB",
             verdict: time <= 15e9 ? .reached : .missed)

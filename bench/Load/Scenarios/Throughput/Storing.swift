@@ -3,33 +3,17 @@ extension Bench {
     private static let perApp = 20
 
     func store() throws -> [Row] {
-        let (folder, names) = (try TemporaryFolder(), ("stored", "in memory"))
-        var starts = 0
-        func nodes() throws -> (stored: Server, plain: Server, isSaved: () throws -> Bool) {
-            starts += 1
-            let settings = "[store]\nfolder = \"\(folder.path)/\(starts)\""
-            let stored = try filled(launcher.node(settings: settings))
-            let admin = try stored.admin
-            let isSaved = { try Gauge.sum(of: "discovery_store_unsaved", admin) == 0 }
-            try stored.waitUntilStored()
-            return (stored, try filled(launcher.node()), isSaved)
+        func cost(of request: String, goal: Double, _ load: (Server) throws -> Side) throws -> [Row]
+        {
+            try selected("\(request), with a store against without") {
+                try compare {
+                    try (load(filled(launcher.node())), load(filled(launcher.node(store: .absent))))
+                }.row($0, ("stored", "in memory"), atLeast: goal)
+            }
         }
-        let renewals = try selected("renew, with a store against without") {
-            try compare {
-                let (stored, plain, _) = try nodes()
-                return try (side(stored, Self.usual.renew), side(plain, Self.usual.renew))
-            }.row($0, names, atLeast: 0.98)
-        }
-        let registers = try selected("register, with a store against without") {
-            try compare {
-                let (stored, plain, isSaved) = try nodes()
-                var first = try registering(at: stored, Self.usual, holds: Self.usual.perApp)
-                var second = try registering(at: plain, Self.usual, holds: Self.usual.perApp)
-                // Otherwise the last registers would be written during the untimed cancels. The
-                // plain node gets the same pauses.
-                (first.isSettled, second.isSettled) = (isSaved, { true })
-                return (first, second)
-            }.row($0, names, atLeast: 0.8)
+        let renewals = try cost(of: "renew", goal: 0.98) { try side($0, Self.usual.renew) }
+        let registers = try cost(of: "register", goal: 0.8) {
+            try registering(at: $0, Self.usual, holds: Self.usual.perApp)
         }
         return try renewals + registers + filling("app by app", stride: 1)
             + filling("in random order", stride: Numbers.scattered)
@@ -38,13 +22,6 @@ extension Bench {
     }
 
     private var keptCount: Int { min(options.scale, 100_000) }
-
-    private func storingNode() throws -> Server {
-        let folder = try TemporaryFolder()
-        let node = try launcher.node(settings: "[store]\nfolder = \"\(folder.path)\"")
-        node.store = folder
-        return node
-    }
 
     /// Whole runs, because the median of slices hides the rare, large writes of a store.
     private func filling(_ order: String, stride: Int) throws -> [Row] {
@@ -61,8 +38,8 @@ extension Bench {
         }
         var (stored, plain, written): ([Double], [Double], [Double]) = ([], [], [])
         for _ in 0..<options.starts {
-            plain.append(try rate(of: launcher.node()))
-            let node = try storingNode()
+            plain.append(try rate(of: launcher.node(store: .absent)))
+            let node = try launcher.node()
             stored.append(try rate(of: node))
             written.append(Double(try node.stopCountingWrittenBytes()) / Double(keptCount))
         }
@@ -82,7 +59,7 @@ extension Bench {
 
     /// A write without a lease waits for its sync, so a single client has one sync for each write.
     private func sharedSyncs(_ what: String) throws -> Row {
-        let node = try storingNode()
+        let node = try launcher.node()
         func rate(clients: Int, round: Int) throws -> Double {
             let fleet = Fleet(app: "kept", host: "host\(clients)-\(round)", perApp: Self.perApp)
             let numbers = Numbers(count: 1_000_000, stride: Numbers.scattered)
@@ -107,15 +84,14 @@ extension Bench {
 
     /// From the start of a process until it answers for the first and the last app of its store.
     private func startFromStore(_ what: String) throws -> Row {
-        let folder = try TemporaryFolder()
-        let settings = "[store]\nfolder = \"\(folder.path)\""
+        let store = Launcher.Store.kept(try TemporaryFolder())
         let fleet = Fleet(app: "kept", host: "host", perApp: Self.perApp)
         let count = keptCount
-        let before = try launcher.node(settings: settings)
+        let before = try launcher.node(store: store)
         try fill(before, fleet, count: count)
         try before.stop()
         let start = now()
-        let node = try launcher.node(settings: settings)
+        let node = try launcher.node(store: store)
         for app in [0, count / Self.perApp - 1] {
             try verify(fleet, number: app, holds: Self.perApp, in: node)
         }
