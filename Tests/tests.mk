@@ -29,6 +29,8 @@ TEST_ALL = $(call all,test) --skip-build
 PROGRAM := .build-all/debug/discovery
 BUILD_PROGRAM = $(BUILD_ALL) --product discovery
 QUIETLY := Tests/Scripts/quietly.sh
+RUN_INTEROP = DISCOVERY_PROGRAM='$(abspath $(PROGRAM))' \
+    INTEROP_TOOLS='$(abspath .build-interop)' Tests/System/Interop/run.sh
 
 # The test target of NAME, and its suite.
 ONLY = $(firstword $(subst ., ,$(NAME)))
@@ -74,17 +76,17 @@ test-all: deps
 	@$(QUIETLY) Building "$(BUILD_ALL) --build-tests" \
 	    $(call passes,$(TEST_ALL))
 
-# Upgrade three real nodes from RELEASED and go back, under load.
-test-upgrade: deps
+# Upgrade real clusters from RELEASED and go back, under load. Needs root.
+test-upgrade: deps .build-interop/installed
 	$(BUILD_ALL) --build-tests
-	@program=$$($(LAST_RELEASED)) && DISCOVERY_RELEASED=$$program \
-	    $(QUIETLY) "From $$program" "$(TEST_ALL) --filter RollingUpgradeTests"
+	@program=$$($(LAST_RELEASED)) && export DISCOVERY_RELEASED=$$program && \
+	    $(QUIETLY) "From $$program" "$(TEST_ALL) --filter RollingUpgradeTests" && \
+	    $(RUN_INTEROP) upgrade_checklist.py
 
 # Run nodes with foreign programs, in network namespaces. Needs root.
 test-interop: deps .build-interop/installed
 	$(BUILD_PROGRAM)
-	DISCOVERY_PROGRAM='$(abspath $(PROGRAM))' \
-	    INTEROP_TOOLS='$(abspath .build-interop)' Tests/System/Interop/run.sh $(INTEROP)
+	$(RUN_INTEROP) $(INTEROP)
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
 chaos: deps .build-interop/installed
@@ -95,7 +97,7 @@ chaos: deps .build-interop/installed
 
 .build-interop/installed: Tests/System/Interop/install.sh
 	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 libfaketime luajit \
-	    nftables python3-dnspython python3-pip python3-pytest python3-yaml unbound
+	    nftables nginx-light python3-dnspython python3-pip python3-pytest python3-yaml unbound
 	Tests/System/Interop/install.sh '$(abspath .build-interop)'
 
 # Build a program with the Swift library outside the checkout, and run it against a node.

@@ -127,7 +127,7 @@ class ReleaseCheck(unittest.TestCase):
 
 
 class Upgrades(unittest.TestCase):
-    """A script stands in for SwiftPM, and another for the released program."""
+    """Scripts stand in for SwiftPM, for pytest and for the released program."""
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
@@ -143,13 +143,16 @@ class Upgrades(unittest.TestCase):
     def check(self, released):
         swift = self.script(
             "swift", 'echo "with $DISCOVERY_RELEASED"; echo "✔ Test run with 1 test passed"')
-        return run("make", "--silent", "release-check", "PARTS=test-upgrade", "MAKE=make -o deps",
-                   f"SWIFT={swift}", f"RELEASED={released}")
+        interop = self.script("interop", 'echo "$1 of $DISCOVERY_RELEASED"')
+        return run("make", "--silent", "release-check", "PARTS=test-upgrade",
+                   "MAKE=make -o deps -o .build-interop/installed", f"SWIFT={swift}",
+                   f"RUN_INTEROP={interop}", f"RELEASED={released}")
 
     def test_the_tests_get_the_program(self):
         made = self.check(self.program)
         self.assertEqual(made.returncode, 0, made.stderr)
         self.assertIn(f"with {self.program}\n", made.stdout)
+        self.assertIn(f"upgrade_checklist.py of {self.program}\n", made.stdout)
 
     def test_a_release_that_is_missing_fails_the_run(self):
         for release in ["no-commit", "no/file", self.script("other", "echo other 1.2.0")]:
