@@ -24,7 +24,7 @@ import Testing
         #expect(CheckConfigCommand.helpMessage().contains("EXAMPLE"))
         #expect(DiscoveryCommand.helpMessage().contains("serve"))
         #expect(DiscoveryCommand.helpMessage().contains("fetch"))
-        #expect(DiscoveryCommand.configuration.version == "discovery 1.6.0")
+        #expect(DiscoveryCommand.configuration.version == "discovery 2.0.0")
     }
 
     @Test(arguments: [

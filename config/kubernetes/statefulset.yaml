@@ -51,7 +51,7 @@ spec:
                     app.kubernetes.io/name: discovery
       containers:
         - name: discovery
-          image: discovery:1.6.0
+          image: discovery:2.0.0
           args:
             - serve
             - --listen=0.0.0.0:7171

@@ -1,6 +1,6 @@
 /// The version that `discovery --version` and `/metrics` show.
 package enum Version {
-    package static let number = "1.6.0"
+    package static let number = "2.0.0"
     /// The earliest release whose nodes work beside this one.
     package static let oldestPeer = "1.6"
 

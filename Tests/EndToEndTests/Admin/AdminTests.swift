@@ -145,7 +145,7 @@ extension SideBySideTests {
                 ("discovery_apps", [:], 2),
                 ("discovery_instances", ["zone": "sh001", "env": "dev", "status": "up"], 2),
                 ("discovery_instances_expected", [:], 1), ("discovery_evicted_total", [:], 0),
-                ("discovery_build_info", ["version": "1.6.0", "zone": "sh001", "env": "dev"], 1),
+                ("discovery_build_info", ["version": "2.0.0", "zone": "sh001", "env": "dev"], 1),
             ] as [(String, [String: String], Int)] {
                 #expect(try metrics.sum(name, labels) == count, "\(name) \(labels)")
             }

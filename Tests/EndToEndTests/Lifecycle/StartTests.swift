@@ -206,7 +206,7 @@ extension SideBySideTests {
         @Test func `the version and a good configuration are shown`() throws {
             let version = try run(["--version"])
             #expect(version.ending == .exited(0))
-            #expect(version.output.text == "discovery 1.6.0\n")
+            #expect(version.output.text == "discovery 2.0.0\n")
             #expect(version.errors.text == "")
             try withFile("[env]\nzone = \"sh001\"\nDeployEnv = \"dev\"\n") { file in
                 let check = try run(

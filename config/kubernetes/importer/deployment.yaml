@@ -37,7 +37,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: importer
-          image: discovery:1.6.0
+          image: discovery:2.0.0
           args: [kubernetes, import, --cluster=$(CLUSTER), "--metrics=0.0.0.0:7173"]
           envFrom:
             - configMapRef:

@@ -114,7 +114,7 @@ extension SmokeTests {
             let own =
                 #"{"region":"","zone":"sh001","env":"dev","appid":"infra.discovery","#
                 + #""hostname":"node1","addrs":["http://127.0.0.1:\#(node.port)\#(secure)"],"#
-                + #""version":"1.6.0","#
+                + #""version":"2.0.0","#
                 + #""metadata":{},"status":1,"reg_timestamp":T,"up_timestamp":T,"#
                 + #""renew_timestamp":T,"dirty_timestamp":T,"latest_timestamp":T}"#
             try expect(
