@@ -14,7 +14,7 @@ final class ImitatedFleet {
         let app: Int
         let node: Int
         var timestamp: Int64 = 0
-        /// Of its list. -1 until it has had a whole list.
+        /// The version of the consumer's list; -1 until it has had a whole list.
         var version = -1
         var poll: PendingCall?
     }
