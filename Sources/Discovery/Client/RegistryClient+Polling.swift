@@ -36,7 +36,7 @@ extension RegistryClient {
                 metadata: ["appid": "\(appID)"])
             return
         }
-        apps[appID] = App(appID: appID)
+        apps[appID] = App()
         let room = polls.firstIndex {
             !$0.isClosed && $0.appIDs.count < RegistryClient.appsPerPoll
         }

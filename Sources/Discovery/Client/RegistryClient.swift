@@ -68,7 +68,6 @@ public actor RegistryClient: Service {
     }
 
     struct App {
-        let appID: String
         var snapshot: Snapshot?
         var watchers: [(number: Int, continuation: AsyncStream<Snapshot>.Continuation)] = []
         fileprivate var pickers: [WeakPicker] = []
@@ -77,8 +76,6 @@ public actor RegistryClient: Service {
         var isRefused = false
 
         var isUnused: Bool { watchers.isEmpty && pickers.allSatisfy { $0.picker == nil } }
-
-        init(appID: String) { self.appID = appID }
 
         /// Gives a snapshot to pickers and watchers. Returns false if they have the same one
         /// already.
@@ -141,7 +138,7 @@ public actor RegistryClient: Service {
         self.random = random
         api = RegistryAPI(transport: transport, configuration: configuration)
         nodes = NodeList(seeds: configuration.nodes, random: random)
-        apps = [RegistryClient.nodesAppID: App(appID: RegistryClient.nodesAppID)]
+        apps = [RegistryClient.nodesAppID: App()]
         polls = [Poll(appIDs: [RegistryClient.nodesAppID])]
         let factor = Double.random(in: 0.9...1.1, using: &self.random)
         switchAt = .now + configuration.switchInterval * factor

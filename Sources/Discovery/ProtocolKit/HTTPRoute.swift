@@ -108,14 +108,12 @@ extension Decoded {
         .operation(.renew(Renewal(key: batch.store(instance.key.packed))))
     }
 
-    /// Takes an operator action, or ends it if `value` is nil. `status`: the client's new status.
+    /// Takes an operator action, or ends it if `value` is nil.
     package static func operatorAction(
-        _ kind: OperatorActions.Kind, _ value: String?, for instance: Instance,
-        status: InstanceStatus? = nil
+        _ kind: OperatorActions.Kind, _ value: String?, for instance: Instance
     ) -> Decoded {
         let entry = kind.entry(value.map { Array($0.utf8) })
-        let change = SetRequest.Change(
-            key: instance.key, status: status, metadata: .merged([entry]))
+        let change = SetRequest.Change(key: instance.key, metadata: .merged([entry]))
         return .operation(.set(SetRequest(changes: [change])))
     }
 }

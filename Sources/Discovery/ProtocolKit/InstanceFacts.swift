@@ -6,7 +6,6 @@ package struct InstanceFacts {
     package let appid: String
     package let zone: String
     package let hostname: String
-    package let region: String
     package let version: String
     package let addresses: InstanceAddresses
     /// See `InstanceContent.userMetadata`.
@@ -46,7 +45,7 @@ package struct InstanceFacts {
         appid = text(key.packed[key.appid.range])
         zone = text(key.packed[key.zone.range])
         hostname = text(key.packed[key.hostname.range])
-        (region, version) = (text(content.region), text(content.programVersion))
+        version = text(content.programVersion)
         (metadata, addresses) = (content.userMetadata, InstanceAddresses(of: content))
         let first = addresses.all.isEmpty ? text(content.addresses.first ?? []) : ""
         bareHost = Self.isHost(first) ? first : nil

@@ -12,8 +12,6 @@ extension RecordVersion: NanosecondCoded {
 }
 
 extension [UInt8] {
-    mutating func append(number value: some NanosecondCoded) { append(number: value.nanoseconds) }
-
     mutating func append(_ field: some ProtobufField, fixed64 value: some NanosecondCoded) {
         append(field, fixed64: value.nanoseconds)
     }

@@ -15,7 +15,6 @@ struct CrashReports {
 
     @inline(__always)
     var isEmpty: Bool { reports.isEmpty }
-    var count: Int { reports.count }
     /// In ascending order.
     var slots: [Slot] { reports.keys.sorted() }
     /// For counting only: the order differs from run to run.

@@ -45,8 +45,6 @@ struct Evacuations {
         }
     }
 
-    func of(zone: [UInt8]) -> Evacuation? { zones[zone] }
-
     func of(machine host: [UInt8]) -> [Evacuation] { machines[Self.hash(of: host)] ?? [] }
 
     /// The evacuations that cover an instance in this zone, the earliest first.

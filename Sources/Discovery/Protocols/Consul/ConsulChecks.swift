@@ -202,8 +202,6 @@ enum ConsulID {
     case ttl(String)
     case check(String)
 
-    var isTTL: Bool { if case .ttl = self { true } else { false } }
-
     var text: String {
         switch self {
         case .service(let id): "service/" + id
