@@ -20,7 +20,7 @@ struct AddressRange: Sendable, Equatable, CustomStringConvertible {
             return
         }
         // At most three digits. `Int` alone would also take a sign.
-        guard (1...3).contains(parts[1].utf8.count), parts[1].utf8.allSatisfy(Self.isDigit),
+        guard (1...3).contains(parts[1].utf8.count), parts[1].allSatisfy(\.isNumber),
             var count = Int(parts[1])
         else { return nil }
         // `::ffff:10.0.0.0/104` means `10.0.0.0/8`: its prefix counts the 96 bits before the IPv4
@@ -44,9 +44,5 @@ struct AddressRange: Sendable, Equatable, CustomStringConvertible {
     private static func mask(_ prefix: Int, width: Int) -> UInt128 {
         let all = UInt128.max >> (128 - width)
         return all & (all << (width - prefix))
-    }
-
-    private static func isDigit(_ byte: UInt8) -> Bool {
-        byte >= UInt8(ascii: "0") && byte <= UInt8(ascii: "9")
     }
 }

@@ -1,3 +1,4 @@
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 
 /// Builds the text exposition format of Prometheus, version 0.0.4.
@@ -132,16 +133,6 @@ struct PrometheusText {
     }
 
     private static func isName(_ name: String, colons: Bool) -> Bool {
-        for (index, byte) in name.utf8.enumerated() {
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "_"):
-                continue
-            case UInt8(ascii: "0")...UInt8(ascii: "9") where index > 0: continue
-            case UInt8(ascii: ":") where colons: continue
-            default: return false
-            }
-        }
-        return !name.isEmpty
+        name.isASCIIName(allowing: colons ? "_:" : "_") && name.first?.isNumber == false
     }
 }

@@ -1,3 +1,4 @@
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire
 
@@ -224,15 +225,7 @@ struct Template {
     /// Whether a value is not empty and has no character with a meaning in configuration files.
     /// Providers choose the values, and must not be able to write configuration with them.
     private static func isSafe(_ value: String) -> Bool {
-        !value.isEmpty
-            && value.utf8.allSatisfy { byte in
-                switch byte {
-                case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                    UInt8(ascii: "0")...UInt8(ascii: "9"):
-                    true
-                default: "._:/@+%=,-[]".utf8.contains(byte)
-                }
-            }
+        !value.isEmpty && value.isASCIIName(allowing: "._:/@+%=,-[]")
     }
 
     /// Without white space at the ends, and with one space behind the first word.
