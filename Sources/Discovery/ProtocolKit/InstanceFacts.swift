@@ -87,4 +87,12 @@ extension String {
                 || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) || marks.utf8.contains($0)
         }
     }
+
+    /// Without white space at the ends.
+    package var trimmed: String {
+        let visible = UInt8(ascii: "!")...UInt8(ascii: "~")
+        if visible.contains(utf8.first ?? 0), visible.contains(utf8.last ?? 0) { return self }
+        guard let last = lastIndex(where: { !$0.isWhitespace }) else { return "" }
+        return String(self[...last].drop(while: \.isWhitespace))
+    }
 }

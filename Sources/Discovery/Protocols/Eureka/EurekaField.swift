@@ -1,3 +1,4 @@
+internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// A value in the body of a registration, with its place for error messages.
@@ -109,14 +110,5 @@ struct EurekaField {
         let pairs = object().tree.members.filter { $0.name != "@class" && $0.name != "$" }
             .map { ($0.name, $0.value.scalarText ?? ($0.value == .null ? "" : $0.value.json)) }
         return Dictionary(pairs) { $1 }
-    }
-}
-
-extension String {
-    fileprivate var trimmed: String {
-        let visible = UInt8(ascii: "!")...UInt8(ascii: "~")
-        if visible.contains(utf8.first ?? 0), visible.contains(utf8.last ?? 0) { return self }
-        guard let last = lastIndex(where: { !$0.isWhitespace }) else { return "" }
-        return String(self[...last].drop(while: \.isWhitespace))
     }
 }

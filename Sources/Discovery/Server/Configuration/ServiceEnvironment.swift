@@ -1,3 +1,4 @@
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import Glibc
 
@@ -29,19 +30,13 @@ enum ServiceEnvironment {
         var variables: [String: String] = [:]
         for line in text.split(whereSeparator: \.isNewline) {
             guard let sign = line.firstIndex(of: "=") else { continue }
-            var value = trimmed(line[sign...].dropFirst())
+            var value = String(line[sign...].dropFirst()).trimmed
             if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'"
             {
-                value = value.dropFirst().dropLast()
+                value = String(value.dropFirst().dropLast())
             }
-            variables[String(trimmed(line[..<sign]))] = String(value)
+            variables[String(line[..<sign]).trimmed] = value
         }
         return variables
-    }
-
-    private static func trimmed(_ text: Substring) -> Substring {
-        var text = text.drop(while: \.isWhitespace)
-        while text.last?.isWhitespace == true { text.removeLast() }
-        return text
     }
 }

@@ -230,8 +230,7 @@ struct Template {
 
     /// Without white space at the ends, and with one space behind the first word.
     private static func trimmed(_ text: Substring) -> String {
-        var text = text.drop(while: \.isWhitespace)
-        while text.last?.isWhitespace == true { text.removeLast() }
+        let text = String(text).trimmed
         let first = text.prefix { !$0.isWhitespace }
         let rest = text[first.endIndex...].drop(while: \.isWhitespace)
         return rest.isEmpty ? String(first) : "\(first) \(rest)"
