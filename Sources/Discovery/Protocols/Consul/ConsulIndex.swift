@@ -133,24 +133,13 @@ struct ConsulWait: BlockingQuery {
 
 /// Holds a query with the `hash` of a service until that is another.
 struct ContentHashWait: BlockingQuery {
-    let known: UInt64
+    /// Nil holds the query until its time is over.
+    let known: UInt64?
     let hold: TimeSpan
 
     func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep {
-        guard let version = head.version, version.digest == known, waited < hold else {
-            return .respond()
-        }
-        return .wait(latest: version.latest, hold: hold - waited)
-    }
-}
-
-/// Holds a query for a key until its time is over, whatever its index: no key ever exists. Spring
-/// takes no new index from a 404, and would ask without a pause after a node's restart.
-struct KeyWait: BlockingQuery {
-    let hold: TimeSpan
-
-    func next(after head: ResponseHead, waited: TimeSpan) -> BlockingStep {
-        guard let version = head.version, waited < hold else { return .respond() }
+        guard let version = head.version, known == nil || version.digest == known, waited < hold
+        else { return .respond() }
         return .wait(latest: version.latest, hold: hold - waited)
     }
 }

@@ -160,7 +160,10 @@ struct ConsulRead {
             return .operation(.query(query), encoders.shared(list))
         }
         if list.kind == .keys {
-            return .blocking(watched, KeyWait(hold: hold), encoders.shared(list))
+            // No key ever exists, so the query is held whatever its index. Spring takes no new
+            // index from a 404, and would ask without a pause after a node's restart.
+            let wait = ContentHashWait(known: nil, hold: hold)
+            return .blocking(watched, wait, encoders.shared(list))
         }
         let wait = ConsulWait(ConsulIndex(index), hold: hold, namesZone: list.isOnlyZone)
         return .blocking(watched, wait, encoders.shared(list))
