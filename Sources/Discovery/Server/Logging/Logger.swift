@@ -57,9 +57,4 @@ final class Logger: Sendable {
     func error(_ message: @autoclosure () -> String, metadata: @autoclosure () -> Metadata = [:]) {
         log(level: .error, message(), metadata: metadata())
     }
-
-    func critical(_ message: @autoclosure () -> String, metadata: @autoclosure () -> Metadata = [:])
-    {
-        log(level: .critical, message(), metadata: metadata())
-    }
 }

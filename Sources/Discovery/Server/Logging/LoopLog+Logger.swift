@@ -14,7 +14,7 @@ extension LoopLog {
             case .message: logger.info("\(message)")
             case .warning: logger.warning("\(message)")
             case .error: logger.error("\(message)")
-            case .fatal: logger.critical("\(message)")
+            case .fatal: logger.log(level: .critical, "\(message)")
             case .refusal(let source):
                 let now = Clocks.now.monotonic
                 guard limits.withLock({ $0.admits(message, at: now) }) else { return }

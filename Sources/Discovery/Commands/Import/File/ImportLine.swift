@@ -12,8 +12,6 @@ struct ImportLine {
     /// A bilibili node can only replace a whole instance.
     private(set) var route = Route.register
 
-    init(number: Int, instance: API.Instance) { (self.number, self.instance) = (number, instance) }
-
     var declared: Declarations { instance.content.map(Declarations.init) ?? Declarations() }
 
     /// A permanent instance waits for the disk, so several lanes of them share each sync.
