@@ -1,4 +1,3 @@
-internal import DiscoveryWire
 internal import FoundationEssentials
 
 extension ResponseBody {

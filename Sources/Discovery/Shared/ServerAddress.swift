@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryWire
 
 /// A host and a port, as written in a configuration: `10.0.0.1:7171`, `[::1]:7171`, `name:7171`.
 package struct ServerAddress: Sendable, Hashable, CustomStringConvertible {

@@ -1,4 +1,3 @@
-internal import DiscoveryWire
 internal import Glibc
 
 /// The folder of a store, locked against other processes for as long as this object exists.

@@ -1,7 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
 internal import DiscoveryShared
-internal import DiscoveryWire
 import Glibc
 
 /// `discovery bench`: a load test of a temporary node, or of a running cluster.

@@ -1,6 +1,5 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery balance APPID`: which instances a caller in a zone uses, and how much.

@@ -1,5 +1,4 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery consumers APPID`: who reads an app, or what an app reads.

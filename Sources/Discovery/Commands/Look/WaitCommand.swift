@@ -1,5 +1,4 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
 

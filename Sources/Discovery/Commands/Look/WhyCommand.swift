@@ -1,6 +1,5 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
 

@@ -1,6 +1,5 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery reload`: makes a running node read its configuration again.

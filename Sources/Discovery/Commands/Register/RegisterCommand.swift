@@ -1,6 +1,5 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery register`: registers an instance once, for scripts.

@@ -1,4 +1,3 @@
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 extension API.AppName {

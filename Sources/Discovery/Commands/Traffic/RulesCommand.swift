@@ -1,5 +1,4 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery rules [APPID]`: all that operators have decided about traffic.

@@ -1,6 +1,5 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery warm-up`: how slowly a new instance reaches its share of the requests.

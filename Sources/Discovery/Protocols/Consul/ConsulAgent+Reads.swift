@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryFilter
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire

@@ -2,7 +2,6 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 package import DiscoveryShared
-internal import DiscoveryWire
 
 /// Consul's HTTP API for services. A data centre is a zone, a namespace an env, a service an app.
 package struct ConsulProtocol: RegistryProtocol {

@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 internal import DiscoveryWire

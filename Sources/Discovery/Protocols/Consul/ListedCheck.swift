@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
-internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// The state of a check, as lists show it.

@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 
 /// All nodes, or all checks: those of the services, and then those of the machines.

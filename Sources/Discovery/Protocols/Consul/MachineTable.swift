@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 
 /// Consul's nodes, gathered from services, machine records and the nodes of the registry.

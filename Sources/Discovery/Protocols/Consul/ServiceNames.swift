@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
-internal import DiscoveryWire
 
 /// `catalog/services`: the name of each service, with the tags of all its instances. The service
 /// `consul` is left out, because a proxy such as Traefik could otherwise expose the nodes.

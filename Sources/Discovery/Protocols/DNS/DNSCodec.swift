@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// Finds what the name of a query means, and turns views into records.
 final class DNSCodec: MessageCodec {

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// One query: looks up its app, then the host names of the instances, and writes the response.
 final class DNSExchange: MessageExchange {

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// Finds the addresses behind the host names of instances, for one query.
 ///

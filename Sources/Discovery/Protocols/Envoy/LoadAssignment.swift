@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Writes the endpoints of a caller as a `ClusterLoadAssignment` in JSON, for EDS over REST.

@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// `[ENV/]APPID[?scheme=NAME]`: the name of an app's listener, of its cluster and of its endpoints.

@@ -1,4 +1,3 @@
-internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
 /// The forms of Eureka's documents.

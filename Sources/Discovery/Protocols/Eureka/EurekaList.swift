@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
-internal import DiscoveryWire
 
 /// Writes the responses to Eureka's reads.
 struct EurekaList: ResponseEncoder, ListForm {

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryShared
-internal import DiscoveryWire
 
 /// The content of the file that `auth.file` names. The file says which callers may write and read
 /// which apps.

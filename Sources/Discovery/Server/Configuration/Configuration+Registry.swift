@@ -1,7 +1,5 @@
 internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
-internal import DiscoveryHTTP
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// How long instances live, how many there may be, and how long polls wait for them. The file

@@ -1,5 +1,3 @@
-internal import DiscoveryCore
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// One key with its value, and where it was set.

@@ -1,5 +1,3 @@
-internal import DiscoveryShared
-
 /// A value that was read from files, with all that is needed to read it again.
 struct FileReading<Value: Sendable>: Sendable {
     /// Gets the value that is in effect, if there is one, and may refuse to replace it.

@@ -1,4 +1,3 @@
-internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 

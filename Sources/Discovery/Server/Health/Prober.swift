@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
 
 /// Carries out the node's probes. Used on the first loop's thread only.
 ///

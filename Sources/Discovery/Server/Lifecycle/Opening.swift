@@ -1,5 +1,4 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
 internal import Dispatch
 internal import Synchronization
 

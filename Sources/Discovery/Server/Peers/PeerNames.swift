@@ -1,5 +1,4 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
 
 /// The addresses of the host names of other nodes. Used on the first loop's thread only.
 ///

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Synchronization
 

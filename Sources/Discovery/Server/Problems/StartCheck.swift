@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
 import Glibc
 
 /// Reads the files that the next start would read, whenever one of them has changed.

@@ -1,6 +1,5 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 
 /// Collects the inputs of a loop's turn, runs them on the node's queue, and hands out what comes

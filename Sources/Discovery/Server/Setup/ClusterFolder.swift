@@ -1,5 +1,3 @@
-internal import DiscoveryShared
-
 /// Carries out `discovery init`: completes the source of a cluster in a folder, and derives the
 /// files of each machine from it.
 package struct ClusterFolder {

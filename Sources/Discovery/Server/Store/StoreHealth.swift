@@ -1,4 +1,3 @@
-internal import DiscoveryShared
 internal import DiscoveryStore
 internal import DiscoveryWire
 internal import Glibc

@@ -2,7 +2,6 @@ internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
 internal import DiscoveryStore
-internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization
 

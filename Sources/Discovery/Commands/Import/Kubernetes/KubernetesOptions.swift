@@ -1,8 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import DiscoveryWire
-internal import Dispatch
 
 /// How to reach the API server. A pod needs none of these.
 struct KubernetesOptions: ParsableArguments {

@@ -1,5 +1,4 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
 
 /// `discovery mirror eureka`.
 struct EurekaMirrorCommand: ClientCommand {

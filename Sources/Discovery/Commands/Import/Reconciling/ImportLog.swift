@@ -1,6 +1,3 @@
-internal import DiscoveryShared
-internal import DiscoveryWire
-
 /// The importer's lines on stderr. Every round meets the same problems again.
 struct ImportLog {
     private var reported: Set<String> = []

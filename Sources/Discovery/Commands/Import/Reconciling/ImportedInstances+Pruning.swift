@@ -1,5 +1,3 @@
-internal import DiscoveryShared
-
 extension ImportedInstances {
     /// Asks every node, because an instance that only one side of a partition has would return for
     /// good. `seesAllChosen`: the token is known to see every app with a chosen instance.

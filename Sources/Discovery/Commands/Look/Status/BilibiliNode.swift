@@ -1,4 +1,3 @@
-internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// A bilibili node has no list of problems, so those that forbid a restart are read off its other

@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import DiscoveryWire
 internal import Dispatch
 import Glibc
 internal import Synchronization

@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import DiscoveryWire
 internal import Synchronization
 
 /// The token and the certificates with which a command calls the nodes. Their files are read again

@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryWire
 
 /// What a client gets in the place of a node's response. No client goes back to an older list than
 /// it has, and a list that the agent has never seen is an error.

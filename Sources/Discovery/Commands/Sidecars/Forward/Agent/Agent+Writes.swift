@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryHTTP
 internal import DiscoveryWire
 
 /// A write is delivered once. Repeating it later would undo what an operator has done since.

@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import DiscoveryWire
 
 /// A response as it goes to a client.
 struct AgentResponse: Sendable {

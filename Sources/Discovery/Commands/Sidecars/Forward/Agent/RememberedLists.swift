@@ -1,7 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import DiscoveryWire
 
 struct RememberedList: Sendable {
     var response: AgentResponse

@@ -2,7 +2,6 @@ internal import DiscoveryConsul
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
-internal import DiscoveryWire
 
 /// Consul's API. Its services have no lease, and many clients never register again.
 struct ConsulForwarding: ForwardedProtocol {

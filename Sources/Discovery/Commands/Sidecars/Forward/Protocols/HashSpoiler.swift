@@ -1,5 +1,4 @@
 internal import DiscoveryCore
-internal import DiscoveryWire
 
 /// Makes Eureka's clients read all apps again after one of them has got a remembered list.
 ///
