@@ -235,6 +235,31 @@ struct AgentReadTests {
         #expect(ahead.response?.code == -304)
     }
 
+    @Test(arguments: [(0, 2), (640 << 10, 11)])
+    func `a list is read again soon after a client's delta, and a large one later`(
+        padding: Int, seconds: Int
+    ) {
+        let remark = #""remark":"\#(String(repeating: "x", count: padding))","#
+        var latest: Int64 = 7
+        world.registry = { request in
+            let app = AgentResponse.app(latest, more: remark)
+            if request.route == .poll {
+                return .native(0, data: [SharedBody(app)]).stating(.app("cart", latest))
+            }
+            return request.query["cursor"] == nil
+                ? .polls(#""cart":\#(app)"#).stating(.app("cart", latest))
+                : .polls(#""cart":{"base":"c-1","latest_timestamp":\#(latest)}"#)
+        }
+        _ = polls("appid=cart&latest_timestamp=0")
+        latest = 8
+        _ = polls("appid=cart&latest_timestamp=7&cursor=c-1")
+        world.wait(seconds: seconds - 2)
+        #expect(world.served.count == 2)
+        world.wait(seconds: 2)
+        world.setAll(.killed)
+        #expect(polls("appid=cart&latest_timestamp=0").text.contains(#""latest_timestamp":8"#))
+    }
+
     @Test(arguments: ["blademaster", "curl"])
     func `a refresh finds a change in the client's form, and an app that is gone`(agent: String) {
         let target = "/discovery/polls?env=dev&appid=pay&latest_timestamp=0"

@@ -34,6 +34,7 @@ struct RememberedLists {
     private static let refreshInterval = 30 * TimeSpan.second
     private static let refreshedFor = TimeSpan.hour
     private static let refreshesMax = 8
+    private static let refreshedBytesPerSecond = 64 << 10
     /// Enough for 2,000 lists. A client that varies a parameter must not flood the nodes.
     private static let refreshesPerSweep = 70
 
@@ -137,6 +138,8 @@ struct RememberedLists {
                 let list = poll.list(of: app, in: data, at: now)
             {
                 store(list, for: key)
+            } else if app.takesDeltas, let data, poll.hasDelta(of: app, in: data) {
+                refreshSoon(key)
             }
         }
     }
@@ -218,6 +221,15 @@ struct RememberedLists {
         entries.values[index].isOutdated = false
         entries.values[index].refreshAt = now + Self.refreshInterval
         if changes[key] == nil { changes[key] = .age }
+    }
+
+    /// A client has a newer list than the remembered one, to which it must not go back. A large
+    /// list that keeps changing waits longer, or its refreshes would undo what deltas save.
+    private mutating func refreshSoon(_ key: ListKey) {
+        guard let entry = entries[key], let list = entry.list else { return }
+        let pause = list.response.body.count / Self.refreshedBytesPerSecond * TimeSpan.second
+        entries[key]?.refreshAt = min(entry.refreshAt, list.confirmed + pause)
+        entries[key]?.isOutdated = true
     }
 
     private mutating func store(_ list: RememberedList, for key: ListKey) {

@@ -10,6 +10,7 @@ struct Poll {
         let name: String
         /// The timestamp of the client's list.
         let latest: Int64
+        let takesDeltas: Bool
         /// Nil for the app of the nodes, which is made up.
         var key: ListKey?
     }
@@ -32,7 +33,9 @@ struct Poll {
             let name = text(app.packed[app.appid.range])
             let query = [("appid", name), ("env", text(app.packed[app.env.range]))] + zone
             let key = ListKey(Route.polls.path, query, of: request, dialect: dialect)
-            return App(name: name, latest: asked.latest, key: name == NodeAddresses.app ? nil : key)
+            return App(
+                name: name, latest: asked.latest, takesDeltas: asked.cursor != nil,
+                key: name == NodeAddresses.app ? nil : key)
         }
     }
 
@@ -41,6 +44,10 @@ struct Poll {
     /// The members of the result are the apps in a response.
     func outline(of response: AgentResponse) -> JSONOutline? {
         JSONOutline(response.plainBytes, depth: isSingle ? 3 : 4)["data"]
+    }
+
+    func hasDelta(of app: App, in data: JSONOutline) -> Bool {
+        (isSingle ? data : data[app.name])?["base"] != nil
     }
 
     /// An app's whole list without its cursor, which only the node that has made it understands.
