@@ -39,7 +39,7 @@ struct InstanceStoryTests {
         #expect(sentence.hasPrefix("h1 is gone because shop (10.0.0.9) deregistered it at "))
     }
 
-    @Test func `an evicted instance is gone because it stopped renewing`() throws {
+    @Test func `an evicted instance is gone for lack of a known heartbeat`() throws {
         let event = """
             {"time":1800000090000000000,"kind":"evicted","node":"10.0.0.2:7171",\
             "silent_milliseconds":90000}
@@ -48,14 +48,17 @@ struct InstanceStoryTests {
         #expect(
             story.line(story.events[0]).hasSuffix(
                 "evicted: no renewal for 90 s; the last one was sent to 10.0.0.2:7171"))
-        #expect(story.sentence?.contains("stopped renewing at 2027-01-15") == true)
+        #expect(story.sentence?.contains("know of no heartbeat since 2027-01-15") == true)
     }
 
     @Test(arguments: [
         (#""status":1,"state":"serving","silent_milliseconds":9"#, "h1 is serving."),
         (#""status":2,"drained":false,"silent_milliseconds":9"#, "it is marked as not ready"),
         (#""status":2,"drained":true,"silent_milliseconds":9"#, "a drain keeps it out"),
-        (#""status":1,"overdue":true,"silent_milliseconds":70000"#, "and will be evicted soon"),
+        (
+            #""status":1,"overdue":true,"silent_milliseconds":70000"#,
+            "know of no heartbeat in the last 70 s, and evict it soon"
+        ),
         (#""status":1,"state":"serving","checks":[]"#, "h1 is serving. It is not checked."),
         (#""status":1,"liveness":"unknown""#, "no node can tell whether it is alive"),
     ])

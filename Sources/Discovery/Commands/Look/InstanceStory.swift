@@ -84,9 +84,11 @@ struct InstanceStory {
     private func remarks(on instance: API.Presence) -> [String?] {
         let fate =
             story.isSelfPreserving
-            ? "but is kept: too many instances miss their heartbeats" : "and will be evicted soon"
-        let overdue =
-            "It has sent no heartbeat for \(instance.ageMilliseconds / 1000) s, \(fate)."
+            ? "but keep it: too many instances miss their heartbeats"
+            : "and evict it soon unless one arrives"
+        // Heartbeats are not stored, so after a start the instance may have sent a later one.
+        let seconds = instance.ageMilliseconds / 1000
+        let overdue = "The nodes know of no heartbeat in the last \(seconds) s, \(fate)."
         let checking =
             instance.checks.isEmpty
             ? "It is not checked." : instance.checker.map { "\($0) checks it." }
@@ -122,7 +124,7 @@ struct InstanceStory {
         case .evicted:
             let seconds = last.time.nanoseconds / 1_000_000_000 - last.ageMilliseconds / 1_000
             let heard = LocalTime.text(Int(seconds))
-            return "\(hostname) is gone because it stopped renewing at \(heard)."
+            return "\(hostname) is gone because the nodes know of no heartbeat since \(heard)."
         default: return "\(hostname) is not registered because it was refused: \(last.text)."
         }
     }
