@@ -16,7 +16,7 @@ final class AuditLog: Sendable {
         case moreHosts = "lines with further hosts of sets"
         case drains
         case backups
-        case rules = "traffic orders"
+        case rules = "traffic rules"
     }
 
     let refusedSenders = RefusedSenders()

@@ -96,22 +96,20 @@ struct NodeLog: Sendable {
             fields["by"] = "\(String(decoding: drain.author, as: UTF8.self))"
             if !drain.isEnd { fields["seconds"] = "\(drain.length / TimeSpan.second)" }
             logger.notice(
-                drain.isEnd
-                    ? "an operator has put an instance back into traffic"
-                    : "an operator has taken an instance out of traffic", metadata: fields)
+                drain.isEnd ? "a drain has ended" : "a drain is in force", metadata: fields)
         case .ruleExpired(.drain(let key)):
             logger.notice(
                 "a drain has expired: the instance takes traffic again",
                 metadata: fields(of: key))
-        case .ruleChanged(let subject, let order):
-            var fields = order.fields(about: subject)
-            fields["by"] = "\(String(decoding: order.author, as: UTF8.self))"
+        case .ruleChanged(let subject, let rule):
+            // The rule may be an old one, from a peer or a store.
+            var fields = rule.fields(about: subject)
+            fields["by"] = "\(String(decoding: rule.author, as: UTF8.self))"
             logger.notice(
-                order.isEnd
-                    ? "an operator has ended a traffic order"
-                    : "an operator has given a traffic order", metadata: fields)
+                rule.isEnd ? "a traffic rule has ended" : "a traffic rule is in force",
+                metadata: fields)
         case .ruleExpired(let subject):
-            logger.notice("a traffic order has expired", metadata: ["order": "\(subject.name)"])
+            logger.notice("a traffic rule has expired", metadata: ["order": "\(subject.name)"])
         case .splitProblem(let app, let text):
             logger.warning(
                 "a split does not do what it says",
