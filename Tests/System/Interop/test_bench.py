@@ -257,6 +257,7 @@ def test_too_few_files_or_ports_are_an_error_before_the_start(limit, message):
 def test_only_a_terminal_gets_the_progress_and_the_histogram(programs):
     command = [DISCOVERY, "bench", *FLEET, *GENEROUS, "--for", "500ms"]
     piped = subprocess.run(command, capture_output=True, check=True, timeout=60)
+    assert piped.stdout.startswith(b"testing a temporary node")
     assert piped.stdout.endswith(b"verdict: pass\n") and piped.stderr == b""
     controller, terminal = pty.openpty()
     programs.start(*command, stdout=terminal)

@@ -88,6 +88,10 @@ struct BenchCommand: ClientCommand {
         var zone = ""
         for node in registry.nodes.reversed() { zone = try registry.at(node).nearestZone(nil) }
 
+        if temporary != nil, !format.json {
+            try CommandOutput.show(["testing a temporary node; --server tests your cluster", ""])
+        }
+
         let isTerminal = !format.json && isatty(STDOUT_FILENO) == 1
         let client = try LoadClient(registry, signals, showsProgress: isTerminal)
         let test = LoadTest(plan, limits, zone: zone, client)
