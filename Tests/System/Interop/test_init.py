@@ -220,6 +220,18 @@ def test_the_next_run_completes_a_run_that_was_killed():
     assert killed.returncode == 0 and count >= len(complete)
 
 
+def test_the_variables_of_the_operator_reload_and_load_test_all_nodes(programs):
+    discovery(NEW)
+    _, admin = serve(programs, HOSTS)
+    assert run(". cluster/operator.env; discovery reload").splitlines() == [
+        f"https://{host}:{admin}: no setting has changed"
+        for host in ["127.0.0.1", "127.0.0.2", "[::1]"]]
+    report = json.loads(shell(
+        ". cluster/operator.env; discovery bench --server $DISCOVERY_NODES --instances 20 "
+        "--renew-every 1s --for 1s --json").stdout)
+    assert report["heartbeats"]["count"] > 0, report
+
+
 @needs("java", "prometheus")
 def test_the_folders_run_as_they_are_and_clients_accept_them(programs):
     discovery("init cluster --env prod --zone a=localhost,127.0.0.2 --zone b=[::1]")

@@ -28,8 +28,8 @@ struct ReloadCommand: ClientCommand {
     @Option(
         help: ArgumentHelp(
             """
-            Admin port of the node. Default: the environment variable DISCOVERY_ADMIN, else \
-            127.0.0.1:7172.
+            Admin ports of the nodes, separated by commas. Default: the environment variable \
+            DISCOVERY_ADMIN, else 127.0.0.1:7172.
             """, valueName: "host:port"))
     var admin: String?
 
@@ -42,7 +42,9 @@ struct ReloadCommand: ClientCommand {
             let text = String(try caller.page("/reload", at: address, method: .post).dropLast())
             let lines = text.split(separator: "\n").map(String.init)
             let tree = JSONTree.record(["admin": .text("\(address)"), "outcome": .texts(lines)])
-            try CommandOutput.write(line: format.json ? tree.json : text)
+            let label = caller.nodes.count > 1 ? "\(address): " : ""
+            let labelled = lines.map { label + $0 }.joined(separator: "\n")
+            try CommandOutput.write(line: format.json ? tree.json : labelled)
         }
     }
 }

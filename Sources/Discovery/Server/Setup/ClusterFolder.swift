@@ -1,3 +1,5 @@
+internal import DiscoveryCore
+
 /// Carries out `discovery init`: completes the source of a cluster in a folder, and derives the
 /// files of each machine from it.
 package struct ClusterFolder {
@@ -40,7 +42,8 @@ package struct ClusterFolder {
         try requireSources()
         let authority = try authority()
         let tokens = try clusterTokens(request.rotation)
-        let operatorToken = try token(of: "operator", write: ["\(env)/*"], isOperator: true)
+        let apps = ["\(env)/*", "\(AppKey.loadTestPrefix)*/*"]
+        let operatorToken = try token(of: "operator", write: apps, isOperator: true)
         _ = try token(of: "prometheus", write: [], isOperator: false)
         let acls = try acls()
         let files = ClusterFiles(folder: draft.path, nodes: nodes)
