@@ -57,6 +57,20 @@ def renew_certificates(workstation, machines):
         eventually(lambda: new in handshake(machine), seconds=20)
 
 
+def change_ca(workstation, machines):
+    def certificate(machine, name):
+        return machine.type(f"cat /etc/discovery/{name}.crt")[1]
+
+    old = certificate(machines[0], "ca")
+    follow(workstation, "trust")
+    follow(workstation, "switch")
+    for machine in machines:
+        eventually(lambda: certificate(machine, "node") in handshake(machine), seconds=20)
+    follow(workstation, "retire")
+    for machine in machines:
+        assert old not in certificate(machine, "ca") and handshake(machine)
+
+
 def rotate_token(workstation, machines):
     def tokens():
         return {machine.type("sudo cat /etc/discovery/cluster.token")[1] for machine in machines}

@@ -20,8 +20,8 @@ from pathlib import Path
 import pytest
 
 from production import (
-    ADDED, ADDRESSES, BLOCKS, DEAD, LASTING, REPLACEMENT, follow, give_token, renew_certificates,
-    rotate_token, settle)
+    ADDED, ADDRESSES, BLOCKS, DEAD, LASTING, REPLACEMENT, change_ca, follow, give_token,
+    renew_certificates, rotate_token, settle)
 from support import DISCOVERY, GATEWAY, ROOT, Host, eventually
 
 UNIT = (ROOT / "config/debian/discovery.service").read_text()
@@ -196,6 +196,7 @@ def test_the_guide_leads_to_a_locked_down_cluster_whose_changes_fail_no_request(
         settle(workstation, 7)
         renew_certificates(workstation, list(site.machines.values()))
         rotate_token(workstation, list(site.machines.values()))
+        change_ca(workstation, list(site.machines.values()))
         settle(workstation, 7)
 
     for machine in site.machines.values():
