@@ -8,7 +8,7 @@ enum Journal {
     /// The `user_version` of a file of format 2 that has the table. Releases before 2.0 would
     /// overlook the table, and refuse this number.
     static let fileVersion: Int64 = 3
-    /// Some 55,000 registrations with their events. A fold sorts the rows in memory, and writes
+    /// Some 55,000 registrations with their events. A fold sorts the keys in memory, and writes
     /// wait for it.
     static let bytesMax = 28 << 20
     /// Each row counts so much more than its size, because a small row also has its page to write.
@@ -23,17 +23,20 @@ enum Journal {
         PRAGMA user_version = \(fileVersion)
         """
 
-    /// The last row of each key, unless that is a deletion. SQLite takes the other columns from the
-    /// row with the largest id.
+    /// The last row of each key, unless that is a deletion. Only keys and ids are sorted, and CROSS
+    /// JOIN keeps their order.
     private static let newestRows = """
         SELECT key, heard, record, kind
-        FROM (SELECT key, heard, record, kind, max(id) FROM journal GROUP BY key)
+        FROM (SELECT max(id) AS id FROM journal GROUP BY key) CROSS JOIN journal USING (id)
         WHERE record IS NOT NULL
         """
 
+    /// For a statement that can be undone by itself, such as REPLACE or DROP, SQLite keeps a copy
+    /// of each changed page in memory. DELETE and INSERT OR FAIL leave that to the transaction.
     static let fold = """
-        DELETE FROM records WHERE key IN (SELECT key FROM journal WHERE record IS NULL);
-        REPLACE INTO records (key, heard, record, kind) \(newestRows);
+        DELETE FROM records WHERE key IN (SELECT key FROM journal);
+        INSERT OR FAIL INTO records (key, heard, record, kind) \(newestRows);
+        DELETE FROM journal;
         DROP TABLE journal;
         UPDATE label SET time = last_write.time FROM last_write;
         PRAGMA user_version = \(StoreFormat.current.rawValue)

@@ -1,3 +1,4 @@
+import CDiscoverySQLite
 import DiscoveryCore
 import DiscoveryWire
 import Foundation
@@ -296,6 +297,27 @@ import Testing
         #expect(try column("SELECT key FROM records") == [large.rows[0].key.packed])
         #expect(try column("SELECT key FROM journal").count <= 2)
         #expect(try open().load()?.rows.count == 2)
+    }
+
+    /// SQLite counts its memory for the whole process, so the test has a process of its own.
+    @Test func `a fold holds neither the records nor the changed pages in memory`() async {
+        await #expect(processExitsWith: .success) {
+            let folder = try TemporaryFolder()
+            let database = try Database(writing: folder.path(of: "registry.db"))
+            _ = try Tables(creatingIn: database)
+            try database.run(
+                """
+                \(Journal.creation);
+                WITH numbers(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers LIMIT 20000)
+                INSERT INTO records SELECT CAST(n AS BLOB), NULL, zeroblob(800), 0 FROM numbers;
+                INSERT INTO journal SELECT NULL, key, 1, randomblob(800), kind FROM records
+                """)
+            sqlite3_memory_highwater(1)
+            try Tables(existingIn: database)?.fold()
+            #expect((1..<6 << 20).contains(sqlite3_memory_highwater(0)))
+            #expect(try database.integer("SELECT sum(heard) FROM records") == 20_000)
+            withExtendedLifetime(folder) {}
+        }
     }
 
     /// A file and its log cannot be renamed in one step, and a crash between the two loses the log.
