@@ -3,7 +3,7 @@ import Glibc
 
 /// Stands in for the API server of Kubernetes: each app is a slice of 100 pods.
 private final class SliceServer {
-    static let (podsPerSlice, slicesPerPage) = (100, 50)
+    static let podsPerSlice = 100
     private static let noServices =
         #"{"kind":"ServiceList","metadata":{"resourceVersion":"1"},"items":[]}"#
 
@@ -36,12 +36,13 @@ private final class SliceServer {
             """
     }
 
-    static func pages(ofSlices count: Int) -> [String] {
+    /// The importer refuses a list that repeats a `continue` token.
+    static func pages(ofSlices count: Int, slicesPerPage: Int) -> [String] {
         stride(from: 0, to: count, by: slicesPerPage).map { first in
             let end = min(count, first + slicesPerPage)
             return """
                 {"kind":"EndpointSliceList","metadata":{"resourceVersion":"1",\
-                "continue":"\(end < count ? "more" : "")"},\
+                "continue":"\(end < count ? String(end) : "")"},\
                 "items":[\((first..<end).map { slice($0) }.joined(separator: ","))]}
                 """
         }
@@ -94,9 +95,9 @@ extension Bench {
 
     private func importing(_ count: Int) throws -> (rows: [Row], changeCost: Double) {
         let (api, node) = (try SliceServer(), try launcher.node())
-        let (admin, pages) = (
-            try node.admin, SliceServer.pages(ofSlices: count / SliceServer.podsPerSlice)
-        )
+        let admin = try node.admin
+        let pages = SliceServer.pages(
+            ofSlices: count / SliceServer.podsPerSlice, slicesPerPage: options.smoke ? 3 : 50)
         let start = now()
         let importer = try Server(
             Server.Launch(
