@@ -217,6 +217,26 @@ struct DrainTests {
         #expect(agree([first, second]))
     }
 
+    @Test(arguments: [5, 60])
+    func `a late node logs a drain or a rule as in force only while it lasts`(seconds: Int64) {
+        let cluster = TestCluster()
+        let first = cluster.start("d1", seeds: ["d1", "d2"])
+        let cutOff = cluster.start("d2", seeds: ["d1", "d2"])
+        cluster.wait(TimeSpan.second)
+        cluster.cut("d1", "d2")
+        let length = seconds * TimeSpan.second
+        _ = first.draining("h1", for: length, isForced: true)
+        _ = first.steering(.zone("x"), OperatorRule(length: length), isForced: true)
+        cluster.wait(6 * TimeSpan.second)
+        cluster.cuts = []
+        let started = cluster.start("d3", seeds: ["d1"])
+        cluster.wait(20 * TimeSpan.second)
+        let counts = [cutOff, started].map { node in
+            node.notes.count { if case .ruleChanged = $0 { true } else { false } }
+        }
+        #expect(seconds == 5 ? counts == [0, 0] : !counts.contains(0), "\(counts)")
+    }
+
     @Test func `a bilibili node is told that a drained instance is waiting, and later up`() {
         let cluster = TestCluster()
         let bilibili = cluster.record("g1", isBilibili: true)

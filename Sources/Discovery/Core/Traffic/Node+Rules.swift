@@ -60,8 +60,9 @@ extension Node {
         _ rule: OperatorRule, about subject: OperatorRule.Subject, _ record: Record,
         in step: inout Step
     ) {
-        if !step.input.isCatchUp || (subject.kind == .drain && !rule.isEnd) {
-            step.log(.ruleChanged(subject, rule))
+        let isInForce = record.age < rule.length
+        if !step.input.isCatchUp || (subject.kind == .drain && isInForce) {
+            step.log(isInForce || rule.isEnd ? .ruleChanged(subject, rule) : .ruleExpired(subject))
         }
         let (key, time) = (record.key.instance, step.wall - record.age)
         guard subject.kind != .drain else {
