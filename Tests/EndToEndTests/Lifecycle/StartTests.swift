@@ -203,6 +203,21 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_reload_problem") == 1)
         }
 
+        @Test func `discovery reload goes on after a failure, and names each node`() throws {
+            let dead = try ReservedPort()
+            let (wrong, right) = (try NodeProcess("[limits]\n"), try NodeProcess("[limits]\n"))
+            try wrong.change(settings: "[registry]\nlease = 60\n")
+            try right.change(settings: "[limits]\nbody_bytes_max = 9000\n")
+            let admins = [dead.address] + [wrong, right].map { "127.0.0.1:\($0.adminPort)" }
+            let ended = try Command.run(["reload", "--admin", admins.joined(separator: ",")])
+            #expect(ended.code == 3)
+            #expect(ended.output == "\(admins[2]): in effect now: limits.body_bytes_max\n")
+            let errors = ended.errors.split(separator: "\n")
+            #expect(errors.contains { $0.contains("\(admins[0]): cannot connect") })
+            #expect(errors.contains { $0.contains("\(admins[1]): ") && $0.contains("lease") })
+            withExtendedLifetime(dead) {}
+        }
+
         @Test func `the version and a good configuration are shown`() throws {
             let version = try run(["--version"])
             #expect(version.ending == .exited(0))

@@ -1,5 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// `discovery reload`: makes a running node read its configuration again.
@@ -38,13 +39,35 @@ struct ReloadCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         let caller = try RegistryConnection(
             try NodeOptions.adminAddresses(admin), until: try .usual(seconds: nil))
+        var failures: [CommandFailure] = []
         for address in caller.nodes {
-            let text = String(try caller.page("/reload", at: address, method: .post).dropLast())
-            let lines = text.split(separator: "\n").map(String.init)
-            let tree = JSONTree.record(["admin": .text("\(address)"), "outcome": .texts(lines)])
-            let label = caller.nodes.count > 1 ? "\(address): " : ""
-            let labelled = lines.map { label + $0 }.joined(separator: "\n")
-            try CommandOutput.write(line: format.json ? tree.json : labelled)
+            do throws(CommandFailure) {
+                try reload(address, with: caller)
+            } catch {
+                error.tell()
+                failures.append(error)
+            }
         }
+        if let first = failures.first { throw .ended(first.exitCode.rawValue) }
+    }
+
+    private func reload(
+        _ address: ServerAddress, with caller: RegistryConnection
+    ) throws(CommandFailure) {
+        func labelled(_ text: String) -> String {
+            let label = caller.nodes.count > 1 ? "\(address): " : ""
+            return text.split(separator: "\n").map { label + $0 }.joined(separator: "\n")
+        }
+        let text: String
+        do throws(CommandFailure) {
+            text = try caller.page("/reload", at: address, method: .post)
+        } catch {
+            // The file has the same path on each machine. The other failures name the node.
+            guard case .broken(let mistakes) = error else { throw error }
+            throw .broken(labelled(mistakes))
+        }
+        let lines = text.split(separator: "\n").map(String.init)
+        let tree = JSONTree.record(["admin": .text("\(address)"), "outcome": .texts(lines)])
+        try CommandOutput.write(line: format.json ? tree.json : labelled(text))
     }
 }
