@@ -47,7 +47,7 @@ struct InstanceStoryTests {
         let story = try story(event)
         #expect(
             story.line(story.events[0]).hasSuffix(
-                "evicted: no renewal for 90 s; the last one was sent to 10.0.0.2:7171"))
+                "evicted: no known renewal for 90 s; the last one was sent to 10.0.0.2:7171"))
         #expect(story.sentence?.contains("know of no heartbeat since 2027-01-15") == true)
     }
 

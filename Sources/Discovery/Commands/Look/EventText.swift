@@ -19,7 +19,8 @@ extension API.Event {
         case .changed: return "changed\(origin)\(detail)"
         case .cancelled: return "deregistered\(origin)\(detail)"
         case .evicted:
-            return "evicted: no renewal for \(ageMilliseconds / 1000) s"
+            // Heartbeats are not stored, so after a start the age is only an upper bound.
+            return "evicted: no known renewal for \(ageMilliseconds / 1000) s"
                 + (node.isEmpty ? "" : "; the last one was sent to \(node)")
                 + (text.isEmpty ? "" : "; \(text)")
         case .drained: return "drained\(origin)\(detail)"

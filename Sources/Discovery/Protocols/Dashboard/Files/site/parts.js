@@ -94,7 +94,7 @@ export function story(event) {
     case "moved": return `registered again with other addresses${by}${detail}`;
     case "changed": return `changed${by}${detail}`;
     case "cancelled": return `deregistered${by}${detail}`;
-    case "evicted": return `evicted: no renewal for ${duration(event.silence)}`;
+    case "evicted": return `evicted: no known renewal for ${duration(event.silence)}`;
     case "drained": return `drained${by}: ${event.text}`;
     case "undrained": return `back in traffic${by}`;
     case "drain_ended": return "back in traffic: the drain expired";
