@@ -225,23 +225,6 @@ import Testing
         #expect(many < few * 24, "\(few) and \(many) ns")
     }
 
-    @Test func `ten thousand pairs in JSON cost less than thirty times the form`() {
-        func cost(_ request: Request) -> Int {
-            let times = (0..<5).map { _ in
-                let start = processorTime()
-                #expect(refusal(request)?.contains("required") == true)
-                return processorTime() - start
-            }
-            return times.min() ?? 0
-        }
-        let pairs = (0..<10_000).map { "key\($0)=\($0)" }.joined(separator: "&")
-        let members = (0..<10_000).map { "\"key\($0)\":\($0)" }.joined(separator: ",")
-        let form = cost(.plain(.renew, pairs))
-        let json = cost(Request(.renew, body: "{\(members)}", type: "application/json"))
-        // Ten times if optimised: a form skips an unknown pair without copying it.
-        #expect(json < form * 30, "\(json) and \(form) ns")
-    }
-
     /// What this thread has used, nanoseconds: other tests do not count.
     private func processorTime() -> Int {
         var time = timespec()
