@@ -4,6 +4,8 @@ package enum Percent {
     package static func encoded(_ text: some Collection<UInt8>, where escapes: (UInt8) -> Bool)
         -> String
     {
+        // With a capacity of 0, `append` writes to the storage that all empty arrays share.
+        if text.isEmpty { return "" }
         var bytes: [UInt8] = []
         bytes.append(addingCapacity: 3 * text.count) { out in
             for byte in text {
