@@ -26,7 +26,7 @@ final class PartialListChecker: Checker {
             starts[host.index] = Start(
                 end: others.compactMap { starts[$0.index]?.end }.reduce(own, min))
         case .wrote(let write) where write.kind == .cancel: removed.insert(write.key)
-        case .noted(_, .evicted(let key, _, _)): removed.insert(key)
+        case .noted(_, .evicted(let key, _, _)), .noted(_, .removed(let key)): removed.insert(key)
         case .answered(let host, _, let request, let outcome):
             guard case .client(let client) = request.request else { break }
             if case .renew(let key) = client, case .notFound = outcome, !removed.contains(key) {
