@@ -18,8 +18,9 @@ final class OvertakingChecker: Checker {
         var registrations: Set<InstanceKey> = []
         /// The registrations that have to follow a drain.
         var followers: [SourceWrite] = []
-        /// The rules that it has taken, and whether mere registrations have been sent since.
-        var rules: [InstanceKey: Bool] = [:]
+        /// The rules that it has taken, and the hosts that were sent mere registrations since. A
+        /// host that does not get the rule may still get a record for which it has asked.
+        var rules: [InstanceKey: Set<Int>] = [:]
     }
 
     /// By host and zone.
@@ -46,7 +47,7 @@ final class OvertakingChecker: Checker {
             guard case .exchange(.changes(let changes)) = call.request, !changes.isSameZone,
                 let peer = world.host(at: call.address)
             else { break }
-            return judge(changes.records, from: host, to: peer.zoneName, world)
+            return judge(changes.records, from: host, to: peer)
         default: break
         }
         return nil
@@ -64,7 +65,7 @@ final class OvertakingChecker: Checker {
         let peers = host.own?.node.peerReports(at: host.clock.moment(at: world.now)) ?? []
         for zone in otherZones(of: host, among: peers) {
             var backlog = backlogs[host.index]?[zone] ?? Backlog()
-            backlog.rules[subject.key] = false
+            backlog.rules[subject.key] = []
             // A traffic rule may keep an instance out before its review has shown that.
             if isFirst, subject.kind == .drain, !rule.isEnd,
                 !world.options.faults.contains(.traffic)
@@ -92,22 +93,21 @@ final class OvertakingChecker: Checker {
         return nil
     }
 
-    private func judge(_ records: [Record], from host: Host, to zone: String, _ world: World)
-        -> String?
-    {
+    private func judge(_ records: [Record], from host: Host, to peer: Host) -> String? {
+        let zone = peer.zoneName
         guard var backlog = backlogs[host.index]?[zone], !records.isEmpty else { return nil }
         defer { backlogs[host.index]?[zone] = backlog }
         let isOrdinary = records.allSatisfy { backlog.registrations.contains($0.key) }
         for record in records {
             backlog.registrations.remove(record.key)
             backlog.followers.removeAll { $0.key == record.key }
-            if backlog.rules.removeValue(forKey: record.key) == true,
+            if backlog.rules.removeValue(forKey: record.key)?.contains(peer.index) == true,
                 record.origin.elementsEqual(host.address.utf8)
             {
                 return "\(host.name) has let a rule wait behind registrations for \(zone)"
             }
         }
-        if isOrdinary { backlog.rules = backlog.rules.mapValues { _ in true } }
+        if isOrdinary { backlog.rules = backlog.rules.mapValues { $0.union([peer.index]) } }
         return nil
     }
 }
