@@ -68,10 +68,12 @@ final class PartitionEndChecker: Checker {
             facts.wellSince[provider.index] ?? .max < settled
         else { return false }
         // The node has missed a deregistration, which may arrive before the registration that
-        // followed it.
-        let held = world.instance(provider.key, on: host)?.version ?? .min
+        // followed it. An update that the node has taken since does not outlive the deregistration.
+        let instance = world.instance(provider.key, on: host)
+        let (held, registered) = (instance?.version ?? .min, instance?.registered ?? .min)
         let writes = world.oracle.writes(of: provider.key)
-        if writes.contains(where: { $0.kind == .cancel && $0.version >= held }) { return false }
+        let cancels = writes.filter { $0.kind == .cancel }.map(\.version)
+        if cancels.contains(where: { $0 >= held || $0.time > registered }) { return false }
         // The provider has moved to another zone, and that write is still behind a thin link. So
         // the node asks the former zone for the heartbeats.
         if world.options.faults.contains(.thinLinks), !profile.isPermanent,
