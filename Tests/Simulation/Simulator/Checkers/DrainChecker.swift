@@ -61,7 +61,10 @@ final class DrainChecker: Checker {
     private func drains(of host: Host, _ world: World) -> [InstanceKey: TimeSpan] {
         guard let own = host.own else { return [:] }
         // A drain in a store begins again if the clock was set back, so nodes differ on its end.
-        let mayEndLate = world.options.faults.isSuperset(of: [.stores, .wallSteps])
+        // The time that a drain spends on a thin link does not count towards its length.
+        let faults = world.options.faults
+        let mayEndLate =
+            faults.isSuperset(of: [.stores, .wallSteps]) || faults.contains(.thinLinks)
         let entries = own.node.drains(at: host.clock.moment(at: world.now))
             .filter { !mayEndLate || $0.drain.length == TimeSpan.hour }
         return Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.drain.length) })
