@@ -55,6 +55,9 @@ final class LeaseChecker: Checker {
                 // share of a minute.
                 counts[host.index] -= 1
                 return unrenewed(key, host, world)
+            case .evicted(let key, _, _) where key == Neighbour.twinKey:
+                // Its env has a share of its own.
+                counts[host.index] -= 1
             case .evicted(let key, let age, _):
                 if tried.remove(Place(host: host.index, key: key)) != nil {
                     heartbeatAges.append(age)
