@@ -54,6 +54,20 @@ import Testing
         #expect(critical == [false, false, false] && agree(nodes))
     }
 
+    @Test func `the echo of a heartbeat from just before the crash ends no report`() throws {
+        let version = try #require(nodes[0].held("a")?.version)
+        nodes[0].renew("a", on: 1)
+        crash()
+        // The crash was found after 100 ms, and the echo has been under way for 200 ms.
+        var changes = Changes(isSameZone: false)
+        changes.bytes = key("a").packed
+        let place = ByteRange(start: 0, count: changes.bytes.count)
+        changes.renewals = [.init(key: place, version: version, age: 800 * TimeSpan.millisecond)]
+        nodes[0].hear(changes)
+        cluster.wait(5 * TimeSpan.second)
+        #expect(critical == [true, true, true])
+    }
+
     @Test func `a provider that has moved is judged by its new node alone`() {
         nodes[1].renew("a", on: 5)
         run(.open)

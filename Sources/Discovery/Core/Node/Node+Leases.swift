@@ -63,6 +63,12 @@ extension Node {
     ) {
         let (age, known) = (step.aged(age), leases.heartbeats.age(of: slot, at: step.now))
         guard age < known else { return }
+        // A heartbeat from just before a crash must not come back as one from after it.
+        if !sender.isClient, !crashes.reports.isEmpty, crashes.reports[slot] != nil,
+            leases.heartbeats[slot].hasEcho(at: step.now - age)
+        {
+            return
+        }
         registry.renew(slot, wall: step.wall - age)
         // The store has the time of a heartbeat that was this old, or that is a machine's.
         if known >= settings.overdueAfter || leases.isOverdue(slot)
