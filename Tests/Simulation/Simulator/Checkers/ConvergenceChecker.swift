@@ -50,8 +50,10 @@ final class ConvergenceChecker: Checker {
             if one?.health != two?.health || states(one) != states(two) { isAgeEqual = false }
             if machineHealth(one) != machineHealth(two) { isAgeEqual = false }
             if one?.liveness != two?.liveness { isAgeEqual = false }
-            // `DrainChecker` says when nodes may differ on the end of a drain.
-            if one?.isDrained != two?.isDrained { isAgeEqual = false }
+            // A drain ends later by the time that it has spent on a thin link.
+            if world.options.faults.contains(.thinLinks), one?.isDrained != two?.isDrained {
+                isAgeEqual = false
+            }
             // The clocks of two nodes reach a tick of a warm-up at different times.
             if let one, let two, one.shapedWeight != nil,
                 ShapingChecker.mayWarmUp(one, at: leftHost, world)
