@@ -66,12 +66,14 @@ private func answered(_ id: UInt64) -> Event { .answered(id, 200, "-", "ok") }
         #expect(events.next() == (isCancelled ? .message("cancelled") : .failed(1, .timedOut)))
         let accepted = LoopbackSocket.accept(listener)
         defer { close(accepted) }
-        var (buffer, count) = ([UInt8](repeating: 0, count: 4_096), 1)
-        while count > 0 {
-            count = TestSocket.restarting { unsafe recv(accepted, &buffer, 4_096, 0) }
+        var (buffer, code) = ([UInt8](repeating: 0, count: 4_096), EAGAIN)
+        // A process that another test is starting holds the connection until its exec.
+        let hasEnded = eventually {
+            let count = TestSocket.restarting { unsafe recv(accepted, &buffer, 4_096, 0) }
+            code = errno
+            return count <= 0 && code != EAGAIN
         }
-        let code = errno
-        #expect(count == -1 && code == ECONNRESET)
+        #expect(hasEnded && code == ECONNRESET)
     }
 
     @Test func `a name that does not resolve`() throws {
