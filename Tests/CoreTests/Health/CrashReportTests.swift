@@ -49,23 +49,53 @@ import Testing
         node: Int, registers: Bool
     ) {
         crash()
+        cluster.wait(5 * TimeSpan.second)
         if registers { nodes[node].register("a", on: 2) } else { nodes[node].renew("a", on: 2) }
         cluster.settle()
         #expect(critical == [false, false, false] && agree(nodes))
     }
 
-    @Test func `the echo of a heartbeat from just before the crash ends no report`() throws {
-        let version = try #require(nodes[0].held("a")?.version)
-        nodes[0].renew("a", on: 1)
+    @Test(arguments: 0..<3, [Probe.Result.open, .unknown])
+    func `an early renewal ends a crash report unless the port still refuses`(
+        node: Int, result: Probe.Result
+    ) {
         crash()
-        // The crash was found after 100 ms, and the echo has been under way for 200 ms.
-        var changes = Changes(isSameZone: false)
+        nodes[node].renew("a", on: 2)
+        run(result)
+        #expect(critical == [false, false, false] && agree(nodes))
+    }
+
+    /// Tells the node of a heartbeat that seems to be 100 ms old.
+    private func tellHeartbeat(to node: TestNode) throws {
+        let version = try #require(node.held("a")?.version)
+        var changes = Changes(isSameZone: true)
         changes.bytes = key("a").packed
         let place = ByteRange(start: 0, count: changes.bytes.count)
-        changes.renewals = [.init(key: place, version: version, age: 800 * TimeSpan.millisecond)]
-        nodes[0].hear(changes)
-        cluster.wait(5 * TimeSpan.second)
-        #expect(critical == [true, true, true])
+        changes.renewals = [.init(key: place, version: version, age: 100 * TimeSpan.millisecond)]
+        node.hear(changes)
+    }
+
+    @Test(arguments: 0..<3)
+    func `a delayed heartbeat from before the crash does not bring the instance back`(node: Int)
+        throws
+    {
+        nodes[0].renew("a", on: 1)
+        crash()
+        for _ in 0..<2 {
+            try tellHeartbeat(to: nodes[node])
+            run(.refused(port: 8080))
+            #expect(critical == [true, true, true])
+        }
+        #expect(nodes[0].notes.count { if case .critical = $0 { true } else { false } } == 1)
+    }
+
+    @Test func `a provider that renews elsewhere outlasts a firewall that rejects one node`() {
+        crash()
+        for _ in 0..<5 {
+            nodes[1].renew("a", on: 2)
+            run(.refused(port: 8080))
+        }
+        #expect(critical == [false, false, false])
     }
 
     @Test func `a provider that has moved is judged by its new node alone`() {
@@ -101,6 +131,7 @@ import Testing
         #expect(critical == [true, false, false])
         cluster.cuts = []
         cluster.wait(15 * TimeSpan.second)
+        run(.open)
         #expect(critical == [false, false, false])
         #expect(!nodes[1].notes.contains { if case .critical = $0 { true } else { false } })
     }

@@ -20,6 +20,9 @@ struct CrashDetector {
         /// The instance's ports accept for the first time: the position of the first such address.
         case open(Slot, address: UInt8, source: Channel.Address)
         case crashed(Slot, Reason)
+        /// The results of `probeAgain`.
+        case stillCrashed(Slot)
+        case recovered(Slot)
     }
 
     private var ports: PortWatches
@@ -36,15 +39,24 @@ struct CrashDetector {
 
     mutating func allow(_ rule: @escaping ProbeRule) { self.rule = rule }
 
-    /// If the crash report is wrong, the ports have to prove themselves again before the next
-    /// report.
     mutating func hold(_ crash: CrashReports.Report, on key: InstanceKey, at slot: Slot) {
         reports.insert(crash, on: key, at: slot)
-        forgetPorts(of: slot)
+        if crash.lastHeartbeat == nil { forgetPorts(of: slot) }
     }
 
-    /// Returns whether there was one.
-    mutating func dropReport(on slot: Slot) -> Bool { reports.remove(slot) }
+    /// Returns whether there was one. It may have been wrong, so the ports have to prove themselves
+    /// again before the next.
+    mutating func dropReport(on slot: Slot) -> Bool {
+        guard reports.remove(slot) else { return false }
+        forgetPorts(of: slot)
+        return true
+    }
+
+    /// Probes an instance that this node has found crashed.
+    mutating func probeAgain(_ slot: Slot, at now: Instant) {
+        ports[slot].phase = .suspected
+        ports.schedule(slot, at: now, now: now)
+    }
 
     /// Called when the instance has gone, or may be another process.
     mutating func forgetPorts(of slot: Slot) {
@@ -67,7 +79,7 @@ struct CrashDetector {
         now: Instant
     ) {
         // Only a renewal ends a crash report, and a permanent instance need not send one.
-        guard let rule, !leases.isPermanent(slot) else { return }
+        guard let rule, !leases.isPermanent(slot), reports[slot] == nil else { return }
         switch ports[slot].phase {
         case .unseen, .uncallable:
             let permissions = instance.content.addresses.map(rule)
@@ -186,12 +198,18 @@ struct CrashDetector {
             return .open(slot, address: UInt8(open.trailingZeroBitCount), source: source)
         }
         let isDown = open == 0 && refused == ports[slot].wasOpen
+        if reports[slot] != nil {
+            guard isDown else { return .recovered(slot) }
+            ports[slot].phase = .away
+            reports.confirm(slot, at: step.now)
+            return .stillCrashed(slot)
+        }
         ports[slot].wasOpen |= open
         let refusing = isDown ? port : nil
         guard isConfirmed(slot, isRefusing: refusing != nil, leases, at: step.now), let refusing
         else { return nil }
-        ports.reset(slot)
-        return reports[slot] == nil ? .crashed(slot, .portRefuses(refusing)) : nil
+        ports[slot].phase = .away
+        return .crashed(slot, .portRefuses(refusing))
     }
 
     private mutating func prove(

@@ -6,8 +6,10 @@
 struct CrashReports {
     struct Report {
         let failure: Health
-        /// The time of `failure.since`.
-        let time: Instant
+        /// When the ports last refused.
+        var time: Instant
+        /// For a crash that this node has found: the heartbeat before it.
+        var lastHeartbeat: Instant?
     }
 
     private var reports: [Slot: Report] = [:]
@@ -26,6 +28,8 @@ struct CrashReports {
         reports[slot] = crash
         digests.insert(slot, digest: key.health.digest)
     }
+
+    mutating func confirm(_ slot: Slot, at now: Instant) { reports[slot]?.time = now }
 
     /// Returns whether there was a crash report.
     mutating func remove(_ slot: Slot) -> Bool {

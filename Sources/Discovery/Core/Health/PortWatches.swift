@@ -10,7 +10,7 @@ struct PortWatches {
         case unproven
         /// A port was open. The timer ends when a renewal is late.
         case proven
-        /// A port was open, but the client renews at another node now.
+        /// A port was open, but the client has crashed, or renews at another node now.
         case away
         case suspected
         /// The ports have refused once.

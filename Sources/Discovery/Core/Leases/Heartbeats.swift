@@ -10,10 +10,6 @@ struct Heartbeats {
 
         @inline(__always)
         func age(at now: Instant) -> TimeSpan { isTracked ? max(.zero, now - time) : .zero }
-
-        /// Whether a peer's heartbeat of that time is taken for this one, which has come back.
-        @inline(__always)
-        func hasEcho(at later: Instant) -> Bool { isHere && later - time < Heartbeats.echo }
     }
 
     /// A renewal that a peer sends back looks later by its time under way.
@@ -81,8 +77,9 @@ struct Heartbeats {
     mutating func record(_ slot: Slot, at time: Instant, isHere: Bool) -> Bool {
         let last = self[slot]
         guard last.isTracked, time > last.time else { return false }
+        let isEcho = time - last.time < Self.echo
         heartbeats[Int(slot)] = Heartbeat(
-            time: time, isTracked: true, isHere: isHere || last.hasEcho(at: time))
+            time: time, isTracked: true, isHere: isHere || (isEcho && last.isHere))
         return true
     }
 }

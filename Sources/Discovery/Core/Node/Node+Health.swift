@@ -49,6 +49,8 @@ extension Node {
             let port = OpenPort(address: address, source: Source(source, at: own.origin).bytes)
             notePortOpen(port, of: slot, in: &step)
         case .crashed(let slot, let reason): noteCrash(of: slot, reason, in: &step)
+        case .stillCrashed(let slot): replicateReport(on: slot, at: step.now)
+        case .recovered(let slot): dropReport(on: slot, in: &step)
         case nil: break
         }
     }
@@ -56,8 +58,13 @@ extension Node {
     private mutating func noteCrash(of slot: Slot, _ reason: Reason, in step: inout Step) {
         step.journal.statistics.crashes += 1
         let failure = Health(.critical, reason: reason, observer: own.origin, since: step.version)
-        hold(.init(failure: failure, time: step.now), on: slot, in: &step)
-        cluster.replicate([registry[slot].key.health], as: .withdrawal, at: step.now)
+        let heard = leases.heartbeats[slot].time
+        hold(.init(failure: failure, time: step.now, lastHeartbeat: heard), on: slot, in: &step)
+        replicateReport(on: slot, at: step.now)
+    }
+
+    private mutating func replicateReport(on slot: Slot, at now: Instant) {
+        cluster.replicate([registry[slot].key.health], as: .withdrawal, at: now)
     }
 
     mutating func mergeCrash(_ record: Record, _ reason: Reason, in step: inout Step) -> Merged {
@@ -89,9 +96,9 @@ extension Node {
         step.log(.critical(instance.key, failure))
     }
 
-    /// Called for a heartbeat, received here or at a peer. Ends an earlier crash report.
+    /// Called for a heartbeat, received here or at a peer.
     @inline(__always)
-    mutating func noteSignOfLife(of slot: Slot, in step: inout Step) {
+    mutating func noteSignOfLife(of slot: Slot, isHere: Bool, in step: inout Step) {
         if checks.hasSuspicions { checks.noteHeartbeat(of: slot, at: step.now) }
         if leases[slot].lateness != .timely || leases[slot].isOutOfReach
             || checks.port(of: slot) != nil
@@ -99,12 +106,22 @@ extension Node {
         {
             regrade(slot, in: &step)
         }
-        guard !crashes.reports.isEmpty, let crash = crashes.reports[slot],
-            leases.heartbeats[slot].time >= crash.time
-        else { return }
+        if !crashes.reports.isEmpty { reviewReport(on: slot, isHeardHere: isHere, in: &step) }
+    }
+
+    /// A heartbeat ends an earlier crash report. But a peer's heartbeat looks later by its time
+    /// under way, so it may be the one from before the crash. Then the report's node probes again.
+    private mutating func reviewReport(on slot: Slot, isHeardHere: Bool, in step: inout Step) {
+        let (heard, delayMax) = (leases.heartbeats[slot].time, 2 * cluster.settings.callTimeout)
+        guard let crash = crashes.reports[slot], heard >= crash.time else { return }
+        if !isHeardHere, let last = crash.lastHeartbeat, heard - last < delayMax {
+            return crashes.probeAgain(slot, at: step.now)
+        }
         dropReport(on: slot, in: &step)
-        // As a write, the heartbeat ends the crash report at peers without the delay of renewals.
-        if leases.heartbeats[slot].isHere { cluster.replicate([registry[slot].key], at: step.now) }
+        // As a write, the heartbeat reaches the peers without the delay of renewals.
+        if isHeardHere || heard - crash.time < delayMax {
+            cluster.replicate([registry[slot].key], at: step.now)
+        }
     }
 
     mutating func dropReport(on slot: Slot, in step: inout Step) {

@@ -63,12 +63,6 @@ extension Node {
     ) {
         let (age, known) = (step.aged(age), leases.heartbeats.age(of: slot, at: step.now))
         guard age < known else { return }
-        // A heartbeat from just before a crash must not come back as one from after it.
-        if !sender.isClient, !crashes.reports.isEmpty, crashes.reports[slot] != nil,
-            leases.heartbeats[slot].hasEcho(at: step.now - age)
-        {
-            return
-        }
         registry.renew(slot, wall: step.wall - age)
         // The store has the time of a heartbeat that was this old, or that is a machine's.
         if known >= settings.overdueAfter || leases.isOverdue(slot)
@@ -78,7 +72,7 @@ extension Node {
             if !store.noteHeartbeat(of: slot, isInTime: isInTime) { registry.markUnsaved(slot) }
         }
         leases.renew(slot, at: step.now - age, isHere: sender.isClient)
-        noteSignOfLife(of: slot, in: &step)
+        noteSignOfLife(of: slot, isHere: sender.isClient, in: &step)
         // The checking node of a TTL may be in another zone, and waits only half a second.
         let slack = checks.hasTTL(slot) ? .zero : leases.overdueAfter(of: slot) - known
         cluster.replicateRenewal(of: slot, from: sender, slack: slack, at: step.now)
@@ -91,7 +85,7 @@ extension Node {
             check < Declarations.checksMax, leases.isPermanent(slot)
         else { return noteHeartbeat(of: slot, age: .zero, from: .client, in: &step) }
         guard leases.renew(slot, check: check, at: step.now) else { return }
-        noteSignOfLife(of: slot, in: &step)
+        noteSignOfLife(of: slot, isHere: true, in: &step)
         cluster.replicateRenewal(of: slot, at: step.now)
     }
 
@@ -101,7 +95,7 @@ extension Node {
         for case (let check, let age?) in ages.prefix(Declarations.checksMax).enumerated() {
             isNews = leases.renew(slot, check: check, at: step.now - max(.zero, age)) || isNews
         }
-        if isNews { noteSignOfLife(of: slot, in: &step) }
+        if isNews { noteSignOfLife(of: slot, isHere: false, in: &step) }
     }
 
     /// Removes instances whose lease has ended. `Leases` says which, and how many at once.

@@ -14,9 +14,10 @@ extension Node {
             return rejection
         }
         replace(slot, record, state, spec, in: &step)
-        leases.renew(slot, at: step.now - record.age, isHere: record.origin == own.origin)
+        let isHere = record.origin == own.origin
+        leases.renew(slot, at: step.now - record.age, isHere: isHere)
         placeLease(of: slot)
-        noteSignOfLife(of: slot, in: &step)
+        noteSignOfLife(of: slot, isHere: isHere, in: &step)
         // A peer that has restarted registers the same content in a newer version. Consumers see
         // no change, but this node may call it again at once.
         noteChange(of: registry.app(of: slot))
