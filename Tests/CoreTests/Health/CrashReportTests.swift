@@ -32,6 +32,13 @@ import Testing
         run(.refused(port: 8080))
     }
 
+    /// A report of d1 that seems to be new.
+    private func report(_ version: RecordVersion) -> Record {
+        Record(
+            key: key("a").health, version: version, kind: .critical(reason: .portRefuses(8080)),
+            origin: Array("d1".utf8))
+    }
+
     private var critical: [Bool?] { nodes.map { $0.held("a")?.isCritical } }
 
     @Test func `all nodes show a crash report, and their digests stay as they are`() {
@@ -65,13 +72,13 @@ import Testing
         #expect(critical == [false, false, false] && agree(nodes))
     }
 
-    /// Tells the node of a heartbeat that seems to be 100 ms old.
-    private func tellHeartbeat(to node: TestNode) throws {
+    private func tellHeartbeat(to node: TestNode, age: TimeSpan = 100 * TimeSpan.millisecond) throws
+    {
         let version = try #require(node.held("a")?.version)
         var changes = Changes(isSameZone: true)
         changes.bytes = key("a").packed
         let place = ByteRange(start: 0, count: changes.bytes.count)
-        changes.renewals = [.init(key: place, version: version, age: 100 * TimeSpan.millisecond)]
+        changes.renewals = [.init(key: place, version: version, age: age)]
         node.hear(changes)
     }
 
@@ -87,6 +94,35 @@ import Testing
             #expect(critical == [true, true, true])
         }
         #expect(nodes[0].notes.count { if case .critical = $0 { true } else { false } } == 1)
+    }
+
+    @Test func `no peer's late heartbeat outlasts the repeated report`() throws {
+        nodes[0].renew("a", on: 1)
+        crash()
+        try tellHeartbeat(to: nodes[0])
+        run(.refused(port: 8080))
+        try tellHeartbeat(to: nodes[1], age: 1_100 * TimeSpan.millisecond)
+        #expect(critical == [true, true, true])
+    }
+
+    @Test(arguments: 1..<3)
+    func `a provider that renews elsewhere before its port reopens is listed`(node: Int) {
+        crash()
+        nodes[node].renew("a", on: 2)
+        for _ in 0..<3 { run(.refused(port: 8080)) }
+        run(.open)
+        run(.open)
+        #expect(critical == [false, false, false] && agree(nodes))
+    }
+
+    @Test(arguments: 0..<3)
+    func `a report that arrives after the next heartbeat is withdrawn`(node: Int) throws {
+        crash()
+        nodes[0].renew("a", on: 2)
+        run(.open)
+        nodes[node].hear([report(try #require(nodes[0].held("a")?.version))])
+        cluster.wait(11 * TimeSpan.second)
+        #expect(critical == [false, false, false] && agree(nodes))
     }
 
     @Test func `a provider that renews elsewhere outlasts a firewall that rejects one node`() {
@@ -140,7 +176,7 @@ import Testing
         let version = try #require(nodes[1].held("a")?.version)
         nodes[1].register("a", on: 2)
         cluster.wait(TimeSpan.second)
-        let late = Record(key: key("a").health, version: version, kind: .critical(reason: .none))
+        let late = report(version)
         #expect(nodes[1].hear([late]).newer.map(\.key) == [key("a")])
         #expect(critical == [false, false, false])
     }

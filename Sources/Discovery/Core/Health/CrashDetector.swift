@@ -12,6 +12,8 @@ struct CrashDetector {
     private static let probesPerHangUp: UInt8 = 4
     private static let shortPause = 50 * TimeSpan.millisecond
     private static let longPause = 125 * TimeSpan.millisecond
+    /// A report that is in doubt is followed by a probe each second, until a heartbeat is due.
+    private static let probesPerDoubt: UInt8 = 30
     /// A client that closes so soon after its only request does so after each.
     private static let promptHangUp = 250 * TimeSpan.millisecond
 
@@ -55,8 +57,11 @@ struct CrashDetector {
     /// Probes an instance that this node has found crashed.
     mutating func probeAgain(_ slot: Slot, at now: Instant) {
         ports[slot].phase = .suspected
+        ports[slot].count = Self.probesPerDoubt
         ports.schedule(slot, at: now, now: now)
     }
+
+    mutating func confirmReport(on slot: Slot, at time: Instant) { reports.confirm(slot, at: time) }
 
     /// Called when the instance has gone, or may be another process.
     mutating func forgetPorts(of slot: Slot) {
@@ -124,7 +129,7 @@ struct CrashDetector {
     ) {
         for slot in ports.close(channel) where byClient && heartbeats[slot].isHere {
             let watch = ports[slot]
-            guard watch.phase == .proven || watch.phase == .suspected,
+            guard watch.phase == .proven || watch.phase == .suspected, reports[slot] == nil,
                 watch.isChannelKept || heartbeats.age(of: slot, at: now) >= Self.promptHangUp
             else { continue }
             ports[slot].phase = .suspected
@@ -199,10 +204,7 @@ struct CrashDetector {
         }
         let isDown = open == 0 && refused == ports[slot].wasOpen
         if reports[slot] != nil {
-            guard isDown else { return .recovered(slot) }
-            ports[slot].phase = .away
-            reports.confirm(slot, at: step.now)
-            return .stillCrashed(slot)
+            return isDown ? noteFurtherRefusal(of: slot, at: step.now) : .recovered(slot)
         }
         ports[slot].wasOpen |= open
         let refusing = isDown ? port : nil
@@ -210,6 +212,16 @@ struct CrashDetector {
         else { return nil }
         ports[slot].phase = .away
         return .crashed(slot, .portRefuses(refusing))
+    }
+
+    /// Only the first refusal dates the report anew. Later ones would overrule real heartbeats.
+    private mutating func noteFurtherRefusal(of slot: Slot, at now: Instant) -> Discovery? {
+        let isFirst = ports[slot].count == Self.probesPerDoubt
+        ports[slot].count -= 1
+        if ports[slot].count > 0 { ports.schedule(slot, at: now + TimeSpan.second, now: now) }
+        guard isFirst else { return nil }
+        reports.confirm(slot, at: now)
+        return .stillCrashed(slot)
     }
 
     private mutating func prove(

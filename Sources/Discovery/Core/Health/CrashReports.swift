@@ -1,7 +1,8 @@
 /// The crashes that this node or a peer has found.
 ///
 /// A crash report is a record beside one version of its instance, and holds until the client's next
-/// heartbeat. Renewals reach all nodes anyway, so no record says that an instance has recovered. A
+/// heartbeat. Both travel as ages, so a delay makes them look later. Where that leaves their order
+/// in doubt, the node that has found the crash decides: it repeats its report, or withdraws it. A
 /// crash report is not stored: anti-entropy sends it again.
 struct CrashReports {
     struct Report {
@@ -29,7 +30,9 @@ struct CrashReports {
         digests.insert(slot, digest: key.health.digest)
     }
 
-    mutating func confirm(_ slot: Slot, at now: Instant) { reports[slot]?.time = now }
+    mutating func confirm(_ slot: Slot, at time: Instant) {
+        if let known = self[slot]?.time, known < time { reports[slot]?.time = time }
+    }
 
     /// Returns whether there was a crash report.
     mutating func remove(_ slot: Slot) -> Bool {
@@ -37,12 +40,13 @@ struct CrashReports {
         return !reports.isEmpty && reports.removeValue(forKey: slot) != nil
     }
 
-    func record(on instance: Instance, at slot: Slot, now: Instant) -> Record? {
-        self[slot].map {
-            Record(
-                key: instance.key.health, version: instance.version,
-                kind: .critical(reason: $0.failure.reason), origin: $0.failure.observer,
-                age: now - $0.time)
-        }
+    /// The report, or else its withdrawal: one without a reason, and older than any heartbeat.
+    func record(on instance: Instance, at slot: Slot, now: Instant) -> Record {
+        let report = self[slot]
+        return Record(
+            key: instance.key.health, version: instance.version,
+            kind: .critical(reason: report?.failure.reason ?? .none),
+            origin: report?.failure.observer ?? [],
+            age: report.map { now - $0.time } ?? TimeSpan.day)
     }
 }

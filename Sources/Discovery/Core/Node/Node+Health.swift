@@ -50,7 +50,9 @@ extension Node {
             notePortOpen(port, of: slot, in: &step)
         case .crashed(let slot, let reason): noteCrash(of: slot, reason, in: &step)
         case .stillCrashed(let slot): replicateReport(on: slot, at: step.now)
-        case .recovered(let slot): dropReport(on: slot, in: &step)
+        case .recovered(let slot):
+            dropReport(on: slot, in: &step)
+            replicateReport(on: slot, at: step.now)
         case nil: break
         }
     }
@@ -63,20 +65,32 @@ extension Node {
         replicateReport(on: slot, at: step.now)
     }
 
+    /// Without a report, the peers get its withdrawal.
     private mutating func replicateReport(on slot: Slot, at now: Instant) {
         cluster.replicate([registry[slot].key.health], as: .withdrawal, at: now)
     }
 
     mutating func mergeCrash(_ record: Record, _ reason: Reason, in step: inout Step) -> Merged {
         guard let slot = registry.find(record.key.instance), slot != own.slot,
-            crashes.reports[slot] == nil, !leases.isPermanent(slot)
+            !leases.isPermanent(slot), crashes.reports[slot]?.lastHeartbeat == nil
         else { return .same }
         let (held, age) = (registry[slot].version, step.aged(record.age))
         let version = isSameWrite(held, record.version) ? record.version : held
+        if reason == .none || crashes.reports[slot] != nil {
+            guard version == record.version else { return .same }
+            crashes.confirmReport(on: slot, at: step.now - age)
+            if reason == .none { dropReport(on: slot, in: &step) }
+            return .same
+        }
         if version > record.version || leases.heartbeats.age(of: slot, at: step.now) <= age {
             return .stale(records.record(at: slot, step.now))
         }
         if version < record.version { return .same }
+        // This node has ended the report, but a late copy has outlasted that.
+        if record.origin == own.origin, step.now - age > leases.stability.listeningSince {
+            replicateReport(on: slot, at: step.now)
+            return .same
+        }
         let failure = Health(
             .critical, reason: reason, observer: record.origin,
             since: RecordVersion(at: step.wall - age))
@@ -118,6 +132,7 @@ extension Node {
             return crashes.probeAgain(slot, at: step.now)
         }
         dropReport(on: slot, in: &step)
+        if crash.lastHeartbeat != nil { replicateReport(on: slot, at: step.now) }
         // As a write, the heartbeat reaches the peers without the delay of renewals.
         if isHeardHere || heard - crash.time < delayMax {
             cluster.replicate([registry[slot].key], at: step.now)

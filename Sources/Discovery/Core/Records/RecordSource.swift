@@ -15,7 +15,7 @@ struct RecordSource {
     func record(of key: InstanceKey, at now: Instant) -> Record? {
         if key.isRule { return registry.traffic.rules[key]?.record(at: now) }
         if key.isHealth {
-            return registry.find(key.instance).flatMap {
+            return registry.find(key.instance).map {
                 crashReports.record(on: registry[$0], at: $0, now: now)
             }
         }

@@ -11,7 +11,7 @@ package struct Record: Equatable, Sendable {
         /// The instance did not renew for a whole lease, as far as the sender knows.
         case evicted
         /// The key is an `InstanceKey.health`, the version that of the instance, and the origin the
-        /// node that has seen the crash.
+        /// node that has seen the crash. Without a reason, it withdraws the report.
         case critical(reason: Reason)
         /// The key is that of its `OperatorRule.Subject`.
         indirect case rule(OperatorRule)
