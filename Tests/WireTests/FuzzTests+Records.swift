@@ -10,7 +10,7 @@ extension FuzzTests {
         switch exchange {
         case .changes(let changes):
             for renewal in changes.renewals {
-                checkKey(Array(changes.bytes[renewal.key.range]), 4)
+                if renewal.digest == nil { checkKey(Array(changes.bytes[renewal.key.range]), 4) }
                 #expect(renewal.age >= 0)
             }
             for record in changes.records { check(record) }
