@@ -257,7 +257,8 @@ def test_a_crash_or_the_watchdog_leaves_a_backtrace(cluster, name):
     eventually(lambda: "Started" in machine.journal[before:], seconds=40)
     offsets = re.findall(r"discovery\(\+(0x\w+)\)", machine.journal[before:])
     program = machine.root / "usr/bin/discovery"
-    assert b"EventLoop" in subprocess.check_output(["addr2line", "-fe", program, *offsets])
+    # The first function of a loop's thread is the one that no build can inline.
+    assert b"threadStarted" in subprocess.check_output(["addr2line", "-fe", program, *offsets])
     settle(cluster)
 
 
