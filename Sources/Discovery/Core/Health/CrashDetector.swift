@@ -12,8 +12,8 @@ struct CrashDetector {
     private static let probesPerHangUp: UInt8 = 4
     private static let shortPause = 50 * TimeSpan.millisecond
     private static let longPause = 125 * TimeSpan.millisecond
-    /// A report that is in doubt is followed by a probe each second, until a heartbeat is due.
-    private static let probesPerDoubt: UInt8 = 30
+    /// A repeated report is followed by a probe each second, until a heartbeat is due.
+    private static let probesPerRepeat: UInt8 = 30
     /// A client that closes so soon after its only request does so after each.
     private static let promptHangUp = 250 * TimeSpan.millisecond
 
@@ -57,7 +57,7 @@ struct CrashDetector {
     /// Probes an instance that this node has found crashed.
     mutating func probeAgain(_ slot: Slot, at now: Instant) {
         ports[slot].phase = .suspected
-        ports[slot].count = Self.probesPerDoubt
+        ports[slot].count = Self.probesPerRepeat
         ports.schedule(slot, at: now, now: now)
     }
 
@@ -216,7 +216,7 @@ struct CrashDetector {
 
     /// Only the first refusal dates the report anew. Later ones would overrule real heartbeats.
     private mutating func noteFurtherRefusal(of slot: Slot, at now: Instant) -> Discovery? {
-        let isFirst = ports[slot].count == Self.probesPerDoubt
+        let isFirst = ports[slot].count == Self.probesPerRepeat
         ports[slot].count -= 1
         if ports[slot].count > 0 { ports.schedule(slot, at: now + TimeSpan.second, now: now) }
         guard isFirst else { return nil }

@@ -2,7 +2,7 @@
 ///
 /// A crash report is a record beside one version of its instance, and holds until the client's next
 /// heartbeat. Both travel as ages, so a delay makes them look later. Where that leaves their order
-/// in doubt, the node that has found the crash decides: it repeats its report, or withdraws it. A
+/// unknown, the node that has found the crash decides: it repeats its report, or withdraws it. A
 /// crash report is not stored: anti-entropy sends it again.
 struct CrashReports {
     struct Report {
