@@ -36,8 +36,9 @@ extension SideBySideTests {
                 Self.printing + ["--server", "127.0.0.1:\(first.port),\(next.address)"])
             #expect(eventually { watch.output.lines.count == 1 })
             first.child.send(SIGKILL)
-            #expect(eventually { !next.requests.isEmpty })
-            let poll = try #require(next.requests.first)
+            // The command also reads the list of nodes, and that request may arrive first.
+            #expect(eventually { next.requests.contains { $0.route == "polls" } })
+            let poll = try #require(next.requests.first { $0.route == "polls" })
             #expect(poll.path.hasSuffix("&latest_timestamp=0&cursor=0"))
             watch.send(SIGTERM)
             _ = watch.waitForEnd(within: 5)
