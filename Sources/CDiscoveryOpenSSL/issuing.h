@@ -62,16 +62,19 @@ static inline char *discovery_issue(const char *key_text, const char *name, cons
     EVP_PKEY *key = discovery_pem_key(key_text), *ca_key = discovery_pem_key(ca_key_text);
     X509 *made = X509_new(), *ca = discovery_pem_certificate(ca_text, ca_key);
     X509 *issuer = host ? ca : made;
+    X509_NAME *subject = X509_NAME_new();
     BIGNUM *serial = BN_new();
     BIO *memory = BIO_new(BIO_s_mem());
-    int ok = key && made && issuer && serial && X509_set_version(made, X509_VERSION_3) &&
+    int ok = key && made && issuer && subject && serial &&
+             X509_set_version(made, X509_VERSION_3) &&
              BN_rand(serial, 127, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) &&
              BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(made)) &&
              // The clock of a node may be behind.
              X509_gmtime_adj(X509_getm_notBefore(made), -86400) &&
              X509_time_adj_ex(X509_getm_notAfter(made), days, 0, NULL) &&
-             X509_NAME_add_entry_by_txt(X509_get_subject_name(made), "CN", MBSTRING_UTF8,
+             X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
                                         (const unsigned char *)name, -1, -1, 0) &&
+             X509_set_subject_name(made, subject) &&
              X509_set_issuer_name(made, X509_get_subject_name(issuer)) &&
              X509_set_pubkey(made, key) &&
              discovery_extend(made, issuer, NID_subject_key_identifier, "hash");
@@ -87,6 +90,7 @@ static inline char *discovery_issue(const char *key_text, const char *name, cons
     }
     ok = ok && X509_sign(made, ca_key, NULL) && PEM_write_bio_X509(memory, made) &&
          (!host || X509_self_signed(ca, 0) == 1 || PEM_write_bio_X509(memory, ca));
+    X509_NAME_free(subject);
     BN_free(serial);
     X509_free(made);
     X509_free(ca);
@@ -132,7 +136,7 @@ static inline int discovery_ends_within(const char *text, int days) {
     BIO *memory = BIO_new_mem_buf(text, -1);
     X509 *own = PEM_read_bio_X509(memory, NULL, NULL, NULL);
     time_t limit = time(NULL) + (time_t)days * 86400;
-    int ends = !own || X509_cmp_time(X509_get0_notAfter(own), &limit) <= 0;
+    int ends = !own || ASN1_TIME_cmp_time_t(X509_get0_notAfter(own), limit) <= 0;
     X509_free(own);
     BIO_free(memory);
     return ends;

@@ -39,8 +39,10 @@ static inline int discovery_ssl_set_groups(SSL_CTX *context, const char *groups)
 // Makes the handshake fail unless the other side has a certificate for this IP address, or for one
 // of the names that this was called with. Returns 0 if memory has run out.
 static inline int discovery_ssl_expect_host(SSL *session, const char *host) {
-    if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host)) return 1;
-    return SSL_set_tlsext_host_name(session, host) && SSL_add1_host(session, host);
+    X509_VERIFY_PARAM *expected = SSL_get0_param(session);
+    if (X509_VERIFY_PARAM_set1_ip_asc(expected, host)) return 1;
+    return SSL_set_tlsext_host_name(session, host) &&
+           X509_VERIFY_PARAM_add1_host(expected, host, 0);
 }
 
 // Whether the certificate is for this IP address or host name.
