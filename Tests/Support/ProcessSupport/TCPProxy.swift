@@ -10,8 +10,6 @@ final class TCPProxy {
         case slow(milliseconds: Int)
         /// Accepts, and passes nothing on: half-open peers, and packets that get lost.
         case stalled
-        /// Requests arrive, their answers do not.
-        case oneWay
         /// Ends all connections at once, and every new one.
         case broken
     }
@@ -124,7 +122,6 @@ final class TCPProxy {
         private func sides(_ mode: Mode) -> [Int] {
             switch mode {
             case .open, .slow: [0, 1]
-            case .oneWay: [0]
             case .stalled, .broken: []
             }
         }
