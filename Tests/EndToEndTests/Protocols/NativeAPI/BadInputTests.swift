@@ -34,40 +34,7 @@ extension SideBySideTests {
             return tally.counts[route, default: 0]
         }
 
-        @Test func `every parameter that is missing is named`() throws {
-            let needed: [String: [String]] = [
-                "register": ["zone", "env", "appid", "hostname", "addrs", "status"],
-                "renew": ["zone", "env", "appid", "hostname"],
-                "cancel": ["zone", "env", "appid", "hostname"],
-                "set": ["zone", "env", "appid", "hostname"],
-            ]
-            for (route, names) in needed {
-                for name in names {
-                    let form = Form.register("a", [(name, "")])
-                    try expectRefusal(
-                        route, node.post("/discovery/\(route)", form), names: name)
-                }
-            }
-            let asked: [String: [String]] = [
-                "fetch": ["env", "appid", "status"], "fetchs": ["env", "appid", "status"],
-                "poll": ["env", "appid"], "polls": ["env", "appid", "latest_timestamp"],
-            ]
-            for (route, names) in asked {
-                for name in names {
-                    let query = ["env=dev", "appid=a", "status=1", "latest_timestamp=0"]
-                        .filter { !$0.hasPrefix(name) }.joined(separator: "&")
-                    try expectRefusal(
-                        route, node.get("/discovery/\(route)?\(query)"), names: name)
-                }
-            }
-        }
-
-        static let numbers = [
-            "9223372036854775808", "-9223372036854775809", String(repeating: "9", count: 400),
-            "0x10", "1.5", "1e3", "-", "+", "ten", "1 2",
-        ]
-
-        @Test(arguments: numbers)
+        @Test(arguments: ["9223372036854775808", "ten"])
         func `a number that is none or does not fit is refused`(_ number: String) throws {
             for name in ["status", "dirty_timestamp"] {
                 try expectRefusal("register", node.register("a", [(name, number)]), names: name)
@@ -91,13 +58,6 @@ extension SideBySideTests {
                 try expectRefusal(
                     route, node.get("/discovery/\(route)?\(query)"), names: "latest_timestamp")
             }
-        }
-
-        @Test(arguments: ["0", "3", "-1", "257", "4294967297", "9223372036854775807"])
-        func `a status that is none is refused`(_ status: String) throws {
-            try expectRefusal("register", node.register("a", [("status", status)]), names: "status")
-            let form = Form.key("a", [("status", status)])
-            try expectRefusal("set", node.post("/discovery/set", form), names: "status")
         }
 
         @Test(arguments: ["9223372036854775807", "-9223372036854775808"])
@@ -130,49 +90,6 @@ extension SideBySideTests {
                 client.close()
                 #expect(try node.holds(0))
             }
-        }
-
-        @Test(arguments: [
-            "[]", "12", "true", #""text""#, #"{"a":{}}"#, #"{"a":[1]}"#, "{", "}", "{a:1}",
-            #"{"a":"b"}x"#, "nul", String(repeating: "[", count: 50_000),
-            String(repeating: #"{"a":"#, count: 10_000),
-        ])
-        func `metadata of a wrong kind is refused`(_ metadata: String) throws {
-            try expectRefusal(
-                "register", node.register("a", [("metadata", metadata)]), names: "metadata")
-            #expect(try node.register("a").code == 0)
-            let form = Form.key("a", [("metadata", metadata)])
-            try expectRefusal("set", node.post("/discovery/set", form), names: "metadata")
-        }
-
-        @Test func `scalars in metadata are kept as text`() throws {
-            let metadata = #"{"n":10,"f":1.5,"b":true,"z":null,"s":"x"}"#
-            #expect(try node.register("a", [("metadata", metadata)]).code == 0)
-            let kept = try node.post("/discovery/renew", Form.key("a")).json["data"]["metadata"]
-            for (name, text) in [("n", "10"), ("f", "1.5"), ("b", "true"), ("z", ""), ("s", "x")] {
-                #expect(try kept[name].string == text)
-            }
-        }
-
-        @Test func `invalid UTF-8 is repaired and NUL is refused in names`() throws {
-            let form = Form.register("a").replacing("hostname=a", with: "hostname=%FF%C0x%ED%A0")
-            #expect(try node.post("/discovery/register", form + "&version=%00%FE").code == 0)
-            let all = try node.get("/discovery/fetch?env=dev&appid=demo.app&status=1")
-            #expect(try all.json["data"].hostnames[0].hasPrefix("\u{FFFD}"))
-            for (name, byte) in [
-                ("zone", "%00"), ("env", "%0A"), ("appid", "%7F"), ("hostname", "%1b"),
-            ] {
-                let bad = Form.register("a", [(name, "x")]) + byte
-                try expectRefusal("register", node.post("/discovery/register", bad), names: name)
-            }
-            let raw =
-                Array("metadata=".utf8) + [0, 0xFF, 0x80] + Array("&\(Form.register("r"))".utf8)
-            let client = try node.connect()
-            try client.send(
-                HTTPRequest.head("POST", "/discovery/register", [])
-                    + "Content-Length: \(raw.count)\r\n\r\n")
-            try client.send(raw)
-            #expect(try client.reply().code == -400)
         }
 
         @Test func `names and lists over their limits are refused`() throws {

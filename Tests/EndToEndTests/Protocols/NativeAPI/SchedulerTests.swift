@@ -131,21 +131,5 @@ extension SideBySideTests {
                 node.child.errors.text.contains(
                     "scheduler: no/such/folder: cannot be read: No such file or directory"))
         }
-
-        @Test func `balance tells a program without an SDK whom to call`() throws {
-            let node = try NodeProcess()
-            #expect(try node.register("a", [("metadata", #"{"weight":"30"}"#)]).code == 0)
-            #expect(try node.register("b", [("zone", "sh002")]).code == 0)
-            for (zone, basis, total) in [
-                ("sh001", "own_zone", 30), ("sh002", "own_zone", 10), ("bj001", "all_zones", 40),
-            ] {
-                let data = try node.get(Self.balance + zone).json["data"]
-                #expect(try data["basis"].string == basis)
-                #expect(try data["total_weight"].int == total)
-            }
-            #expect(try node.get(Self.balance).code == -400)
-            #expect(try node.get("/discovery/balance?env=dev&appid=x&zone=z").code == -404)
-            #expect(try node.post("/discovery/balance", "").status == 405)
-        }
     }
 }

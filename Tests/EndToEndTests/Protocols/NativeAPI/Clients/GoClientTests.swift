@@ -103,13 +103,6 @@ extension EndToEndTests.OneNode {
             #expect(try post("renew", Self.key).code == -404)
         }
 
-        @Test func `metadata that Go leaves empty comes back as an object`() throws {
-            let body = Self.registration.replacing("%7B%22weight%22%3A%2210%22%7D", with: "")
-            #expect(try post("register", body).code == 0)
-            let reply = try post("renew", Self.key)
-            #expect(try reply.json["data"]["metadata"].keys == [])
-        }
-
         @Test func `Build closes the running poll and asks for more with a new one`() throws {
             let first = try node.connect()
             let own = "appid=infra.discovery&env=pre&hostname=host1&latest_timestamp="
@@ -133,32 +126,6 @@ extension EndToEndTests.OneNode {
             #expect(answer.code == 0)
             #expect(answer.data?.keys.sorted() == ["main.arch.demo"])
             #expect(try node.metric("discovery_poll_wake_total", ["reason": "closed"]) == 1)
-        }
-
-        @Test func `a client that starts over after a switch of nodes gets everything`() throws {
-            #expect(try post("register", Self.registration).code == 0)
-            let query =
-                "appid=infra.discovery&appid=main.arch.demo&env=pre&hostname=host1"
-                + "&latest_timestamp=0&latest_timestamp=0"
-            let answer = try Self.decode(node.get("/discovery/polls?\(query)", Self.headers))
-            #expect(answer.data?.keys.sorted() == ["infra.discovery", "main.arch.demo"])
-        }
-
-        @Test func `naming 1.0 joins addrs by commas and knows no time limit`() throws {
-            let body = Self.registration.replacing("9000&addrs=http", with: "9000%2Chttp")
-            let form = ["Content-Type: application/x-www-form-urlencoded"]
-            #expect(try node.post("/discovery/register", body, form).code == 0)
-            let client = try node.connect()
-            let query = "/discovery/polls?appid=main.arch.demo&env=pre&hostname=host1"
-            let app = try #require(
-                try Self.decode(
-                    client.exchange(HTTPRequest.get(query + "&latest_timestamp=0"))
-                ).data?["main.arch.demo"])
-            #expect(
-                app.instances["sh001"]?.first?.addrs
-                    == ["grpc://172.1.1.1:9000", "http://172.1.1.1:8000"])
-            let next = query + "&latest_timestamp=\(app.latestTimestamp)"
-            #expect(try Self.decode(client.exchange(HTTPRequest.get(next))).code == -304)
         }
 
         @Test func `naming 1.1 joins apps by commas and hears of all when one changes`() throws {

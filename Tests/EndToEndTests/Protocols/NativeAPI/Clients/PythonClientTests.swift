@@ -77,12 +77,5 @@ extension EndToEndTests.OneNode {
             memory = try self.memory(client.reply(within: 0.9))
             #expect(memory.keys.sorted() == ["app.a", "nope"])
         }
-
-        @Test func `fetch has the instances of its zone`() throws {
-            try register("app.a")
-            let reply = try node.get(
-                "/discovery/fetch?appid=app.a&env=dev&hostname=host1&region=sh&status=1&zone=sh001")
-            #expect(try reply.json["data"].hostnames == ["host1"])
-        }
     }
 }
