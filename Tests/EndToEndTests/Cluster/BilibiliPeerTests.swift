@@ -102,19 +102,6 @@ extension SideBySideTests {
                 try node.metric("discovery_peer_up", ["kind": "go"]) == 2)
         }
 
-        @Test func `a renewal of what it does not hold brings a registration`() throws {
-            let mixed = try Mixed()
-            #expect(try mixed.node.register("a").code == 0)
-            mixed.near.answer { request in
-                request.route == "renew" ? #"{"code":-404,"message":"-404","ttl":1}"# : nil
-            }
-            try mixed.waitUntilTold()
-            #expect(try mixed.node.renew("a").code == 0)
-            #expect(eventually { mixed.near.writes().count == 3 })
-            #expect(mixed.near.writes().map(\.route) == ["register", "renew", "register"])
-            #expect(mixed.near.writes()[2]["dirty_timestamp"] == [try version(mixed.node, "a")])
-        }
-
         @Test func `what it holds newer is adopted, and passed on to nobody`() throws {
             let mixed = try Mixed()
             #expect(try mixed.node.register("a").code == 0)

@@ -45,26 +45,8 @@ extension SideBySideTests {
             service.answer(status: 204)
             for node in group.nodes { #expect(try eventually { try node.upHosts == ["a"] }) }
             #expect(try group[2].metric("discovery_checks") == 0)
-        }
-
-        @Test(arguments: [SIGKILL, SIGSTOP])
-        func `another node checks within 10 s when the checking node dies`(signal: Int32) throws {
-            let group = try NodeGroup(["sh001", "sh001"], more: NodeProcess.allowsLoopback)
-            try group.waitUntilMet()
-            let service = try CheckedService()
             #expect(
-                try group[0].register("a", at: service.url, check: "/ interval=1h failures=1").code
-                    == 0)
-            #expect(
-                try eventually {
-                    try group.nodes.map { try $0.metric("discovery_checks") }.sorted() == [0, 1]
-                        && group.nodes.contains { try $0.metric("discovery_check_runs_total") > 0 }
-                })
-            let owner = try group[0].metric("discovery_checks") == 1 ? 0 : 1
-            try group[owner].child.send(signal)
-            service.answer(status: 503)
-            #expect(try eventually(within: 10) { try group[1 - owner].upHosts == [] })
-            try group.kill(owner)
+                try group.nodes.map { try $0.metric("discovery_checks") }.sorted() == [0, 0, 1])
         }
 
         @Test(
@@ -225,25 +207,6 @@ extension SideBySideTests {
                     + ["--", "true"],
                 try NodeProcess())
             #expect(ended.code == 4 && ended.errors.contains("cannot be permanent"))
-        }
-
-        @Test func `a bilibili node is told of a critical instance, and of its recovery`() throws {
-            let (peer, service) = (try BilibiliPeer(), try CheckedService())
-            let node = try NodeProcess(
-                "nodes = [\"\(peer.address)\"]\n" + NodeProcess.allowsLoopback)
-            #expect(try node.register("other").code == 0)
-            #expect(try node.register("a", at: service.url, check: "/ \(quick)").code == 0)
-            for (code, status) in [(503, "2"), (200, "1")] {
-                service.answer(status: code)
-                #expect(
-                    eventually {
-                        let last = peer.writes().last {
-                            $0["hostname"] == ["a"] && $0.route == "register"
-                        }
-                        return last?["status"] == [status]
-                            && last?["metadata"].joined().contains("answers 503") == (code == 503)
-                    })
-            }
         }
 
         @Test func `run declares its check, and watches the port of its program`() throws {

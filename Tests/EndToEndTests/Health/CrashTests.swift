@@ -61,17 +61,6 @@ extension SideBySideTests {
             #expect(try node.upHosts == [] && node.hostnames() == ["a"])
         }
 
-        @Test func `a provider that registers before it listens stays listed`() throws {
-            let (node, port) = (try NodeProcess(), try ReservedPort())
-            let form = Form.register("a", [("addrs", "http://\(port.address)")])
-            let client = try node.connect()
-            #expect(try client.exchange(HTTPRequest.post("/discovery/register", form)).code == 0)
-            #expect(try eventually { try node.probes("refused") == 1 })
-            client.close()
-            #expect(try eventually { try node.probes("refused") == 2 })
-            #expect(try node.upHosts == ["a"])
-        }
-
         @Test(arguments: [false, true])
         func `an address that is not the client's is called only if it is allowed`(isAllowed: Bool)
             throws

@@ -9,12 +9,9 @@ struct ProviderProcess {
     let process: ForwarderProcess
 
     /// Returns once `node` has found the port open. `entry`: a proxy in front of the node.
-    init(
-        _ host: String, at node: NodeProcess, through entry: String? = nil,
-        listen: String = "127.0.0.1:0"
-    ) throws {
+    init(_ host: String, at node: NodeProcess, through entry: String? = nil) throws {
         self.host = host
-        process = try ForwarderProcess(to: [entry ?? "127.0.0.1:\(node.port)"], listen: listen)
+        process = try ForwarderProcess(to: [entry ?? "127.0.0.1:\(node.port)"])
         let before = try node.probes("open")
         try send("register", Form.register(host, [("addrs", "http://127.0.0.1:\(process.port)")]))
         try send("renew", Form.key(host))
