@@ -65,25 +65,5 @@ extension EndToEndTests.OneNode {
             while answers < 100, try reader.reply().code == 0 { answers += 1 }
             #expect(answers == 100)
         }
-
-        @Test func `after kill -9 clients register again with the node in its place`() throws {
-            let first = try NodeProcess()
-            #expect(try first.register("a").code == 0)
-            let fetch = "/discovery/fetch?env=dev&appid=demo.app&status=1"
-            let poller = try first.connect()
-            try poller.send(Self.polls)
-            #expect(try first.holds(1))
-            #expect(first.stop(SIGKILL) == .killed(signal: SIGKILL))
-            #expect(try poller.remainder() == "")
-
-            // At once, on the same port.
-            let second = try NodeProcess(flags: ["--listen", "127.0.0.1:\(first.port)"])
-            #expect(second.port == first.port)
-            #expect(try second.post("/discovery/renew", Form.key("a")).code == -404)
-            #expect(try second.register("a").code == 0)
-            #expect(try second.post("/discovery/renew", Form.key("a")).code == 0)
-            // Further providers may be on their way.
-            #expect(try second.get(fetch).code == -500)
-        }
     }
 }

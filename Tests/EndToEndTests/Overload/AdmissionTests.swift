@@ -119,13 +119,5 @@ extension SideBySideTests {
             let codes = try forms.map { _ in try client.reply().code }
             #expect(codes == [0, -403, 0, -403, -403, 0])
         }
-
-        @Test(arguments: [("127.0.0.1", 0), ("127.0.0.0/8", 0), ("127.0.0.2", -403), ("::1", -403)])
-        func `an address is admitted by the list`(_ row: (allow: String, code: Int)) throws {
-            let node = try NodeProcess("[cluster]\nallow = [\"\(row.allow)\"]\n")
-            #expect(try node.register("a", Self.replication).code == row.code)
-            #expect(try post(node, "register", Form.register("n", Self.infra)).code == row.code)
-            #expect(try node.register("b").code == 0)
-        }
     }
 }

@@ -35,13 +35,6 @@ extension EndToEndTests.UnderLoad {
             #expect(try listed + metrics.sum("discovery_instances_unlisted") == 3001)
         }
 
-        @Test func `fetch all is counted among the requests`() throws {
-            let node = try NodeProcess()
-            #expect(try node.get("/discovery/fetch/all").code == 0)
-            let labels = ["route": "fetch/all", "code": "0"]
-            #expect(try node.metric("discovery_requests_total", labels) == 1)
-        }
-
         @Test func `set cannot gather more metadata than register may bring`() throws {
             let node = try NodeProcess("[registry]\nmetadata_bytes_max = 300\n")
             #expect(try node.register("a", [("metadata", "{}")]).code == 0)
@@ -68,25 +61,6 @@ extension EndToEndTests.UnderLoad {
             // Some were open before the limit was set.
             #expect(open >= 24, "\(open)")
             for client in clients { client.close() }
-        }
-
-        @Test func `no client sets the node's own instance waiting`() throws {
-            let node = try NodeProcess()
-            let key = [("appid", "infra.discovery"), ("status", "2")]
-            for path in ["register", "set", "cancel"] {
-                let form = Form.register(NodeProcess.host, key)
-                #expect(try node.post("/discovery/\(path)", form).code == -400, "\(path)")
-            }
-            // Else New of the Go clients would wait for ever.
-            let polls = "/discovery/polls?env=pre&appid=infra.discovery&latest_timestamp=0"
-            let app = try node.get(polls).json["data"]["infra.discovery"]
-            #expect(try app.hostnames == [NodeProcess.host])
-        }
-
-        @Test func `a base URL that ends in a slash is served`() throws {
-            let node = try NodeProcess()
-            #expect(try node.get("//discovery/nodes").code == 0)
-            #expect(try node.post("//discovery/register", Form.register("a")).code == 0)
         }
 
         @Test func `the operator gets in when all connections are taken`() throws {

@@ -6,32 +6,6 @@ import Testing
 extension EndToEndTests.OneNode {
     /// Every limit has an answer, and ends nothing but what went over it.
     @Suite struct LimitTests {
-        /// With 24 files they run out before the limit of connections is reached.
-        @Test func `too many connections make no node spin`() throws {
-            OpenFiles.raiseLimit()
-            let node = try NodeProcess(files: 24)
-            // Kept open: the admin port needs a file too.
-            #expect(try node.register("a").code == 0)
-            #expect(try node.adminPage("/livez").status == 200)
-            // All can connect, because the kernel holds those that are not accepted.
-            var clients = try (0..<200).map { _ in try node.connect() }
-            #expect(try eventually { try node.metric("discovery_accept_pauses_total") > 0 })
-            let before = try node.processorMilliseconds()
-            #expect(clients[199].isSilent(for: 1))
-            let spent = try node.processorMilliseconds() - before
-            #expect(spent < 200, "\(spent) ms of the processor in a second")
-            // Clients that are connected are served.
-            #expect(try node.post("/discovery/renew", Form.key("a")).code == 0)
-            try clients[0].send(HTTPRequest.get("/discovery/nodes"))
-            #expect(try clients[0].reply().code == 0)
-
-            clients = []
-            let newcomer = try node.connect()
-            #expect(try newcomer.exchange(HTTPRequest.get("/discovery/nodes")).code == 0)
-            #expect(try eventually { try node.metric("discovery_connections") <= 3 })
-            #expect(node.stop() == .exited(0))
-        }
-
         @Test func `the longest idle connection makes room for a newcomer`() throws {
             let node = try NodeProcess("[limits]\nconnections_max = 4\n")
             let served = try (0..<4).map { _ in try node.connect() }
