@@ -210,8 +210,8 @@ extension SideBySideTests {
             #expect(watch.errors.text == "")
         }
 
-        /// The command fails at its first run and at its third.
-        @Test func `a command that fails again is told of again`() throws {
+        /// The command fails at its first run and at its third. A poll is held for 30 s.
+        @Test func `a command that fails is run again without a change, and reported`() throws {
             let node = try makeNode()
             let folder = try makeFolder()
             let log = folder.path(of: "log")
@@ -225,25 +225,8 @@ extension SideBySideTests {
             #expect(try node.register("b").code == 0)
             #expect(eventually(within: 25) { folder.text("log") == "ran\nran\nran\nran\n" })
             end(watch)
-            #expect(watch.errors.lines.count { $0.contains(": failed with exit code 1; ") } == 2)
-        }
-
-        @Test func `a command that fails is run again though nothing changes`() throws {
-            let node = try makeNode()
-            let folder = try makeFolder()
-            let log = folder.path(of: "log")
-            let watch = try start(
-                folder, node,
-                [
-                    "--exec",
-                    "echo ran >> \(log); [ $(wc -l < \(log)) -ge 2 ]",
-                ])
-            // A poll is held for 30 s.
-            #expect(eventually(within: 25) { folder.text("log") == "ran\nran\n" })
-            end(watch)
-            #expect(folder.text("log") == "ran\nran\n")
-            #expect(
-                watch.errors.text.contains(": failed with exit code 1; trying again soon\n"))
+            let report = ": failed with exit code 1; trying again soon"
+            #expect(watch.errors.lines.count { $0.contains(report) } == 2)
         }
 
         @Test func `an app without instances gets an address that refuses`() throws {
