@@ -154,8 +154,6 @@ class History:
     shares: list[Shares] = field(default_factory=list)
     # By the app of a target: the instances that its callers got.
     balances: dict[str, list[Reading]] = field(default_factory=dict)
-    # The nodes that run the previous release.
-    released: tuple[str, ...] = ()
 
     def faults_of(self, subject: str, *effects: Effect) -> list[Fault]:
         return [each for each in self.faults if each.subject == subject and each.effect in effects]

@@ -43,8 +43,6 @@ def contested(node: str) -> dict[str, dict[str, str]]:
 class Rivals:
     def __init__(self, plan: Plan, network: Network, clock: Clock) -> None:
         self.network, self.clock = network, clock
-        # The previous release lets a stranger deregister a service.
-        self.current = [node for node in NODES if node not in plan.released]
         ailing = {fault.subject for fault in plan.faults if fault.effect in AILMENTS}
         self.sound = [node for node in NODES if node not in ailing]
         self.signs = [(MOVER, NEW_HOST), (TAKER, OLD_HOST)]
@@ -72,7 +70,7 @@ class Rivals:
 
     def deregister(self) -> None:
         """In zone a from another machine, and in zone b from the address of the service's own."""
-        for node in itertools.cycle(self.current):
+        for node in itertools.cycle(NODES):
             if not self.clock.sleep(1):
                 return
             is_home = node in HOME
@@ -101,8 +99,8 @@ class Rivals:
                 return
 
     def intrude(self) -> None:
-        """A machine that is no seed replicates an instance. The previous release admits it."""
-        for node in itertools.cycle(self.current):
+        """A machine that is no seed replicates an instance."""
+        for node in itertools.cycle(NODES):
             if not self.clock.sleep(1):
                 return
             with contextlib.suppress(OSError, Refused), self.network.on(STRANGER):

@@ -73,8 +73,7 @@ class Stage:
         self.stores.play()
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
-        if not self.plan.released:
-            self.meet_neighbours()
+        self.meet_neighbours()
         self.pods = Pods(self.launcher, self.clock)
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
@@ -291,8 +290,7 @@ class Stage:
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
             list(history.writes), list(history.beats), list(history.readings), sorted(stalls),
             list(history.orders), {app: list(turns) for app, turns in history.turns.items()},
-            list(history.shares), {app: list(each) for app, each in history.balances.items()},
-            self.plan.released)
+            list(history.shares), {app: list(each) for app, each in history.balances.items()})
 
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""

@@ -59,9 +59,7 @@ class Stores:
                  wait_for: WaitFor) -> None:
         self.plan, self.nodes, self.network = plan, nodes, network
         self.clock, self.wait_for = clock, wait_for
-        # Each zone has a node of this release.
-        self.current = [name for name in NODES if name not in plan.released]
-        self.writer, self.absentee = self.current[0], nodes[self.current[-1]]
+        self.writer, self.absentee = NODES[0], nodes[NODES[-1]]
         self.generation = 0
 
     def play(self) -> None:
@@ -70,15 +68,13 @@ class Stores:
         self.start(NODES)
         self.wait_for(partial(write, self.writer, "register", KEPT_APP, "db-0"))
         self.wait_for(self.unsettled)
-        # A released node acknowledges a peer's write that it may still lose.
-        if not self.plan.released:
-            # A peer may have the only copy of the last write, in its memory.
-            self.kill_after_writes([self.writer])
-            for node in self.nodes.values():
-                node.stop()
-            self.start(NODES)
-            self.wait_for(self.unsettled)
-            self.return_without_leases()
+        # A peer may have the only copy of the last write, in its memory.
+        self.kill_after_writes([self.writer])
+        for node in self.nodes.values():
+            node.stop()
+        self.start(NODES)
+        self.wait_for(self.unsettled)
+        self.return_without_leases()
         self.return_from_old_stores()
         self.return_with_forgotten_instance()
 
@@ -134,11 +130,11 @@ class Stores:
         self.network.cut(both_ways([self.writer], [name for name in NODES if name != self.writer]))
         self.kill_after_writes(NODES)
         self.network.cut([])
-        for name in self.current:
+        for name in NODES:
             self.nodes[name].age_store(self.plan.store_hours)
         first, *others = self.plan.return_order
         self.start([first])
-        if first in self.current and self.plan.store_hours > WEEK_HOURS:
+        if self.plan.store_hours > WEEK_HOURS:
             self.wait_for(partial(unreported, first, "store_waiting"))
             with contextlib.suppress(Refused):
                 raise RuntimeError(f"{first} lists {hosts(first, KEPT_APP)} while it waits")
@@ -146,7 +142,7 @@ class Stores:
             time.sleep(1)
             self.start([name])
         self.wait_for(self.unsettled)
-        if refused := [name for name in self.current if self.nodes[name].outdated.exists()]:
+        if refused := [name for name in NODES if self.nodes[name].outdated.exists()]:
             raise RuntimeError(f"stores that have missed no removal are set aside: {refused}")
 
     def return_with_forgotten_instance(self) -> None:

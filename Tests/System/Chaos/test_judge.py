@@ -183,17 +183,14 @@ class Judges(unittest.TestCase):
         self.assertEqual(broken(history, lambda _, time: PORT + (time > 40)), set())
         self.assertEqual(broken(history, missing(0, 0)), {Guarantee.NEWEST})
 
-    def test_a_kill_excuses_a_lost_write_only_with_a_lease_a_full_disk_or_a_released_node(
-            self) -> None:
-        def is_blamed(*faults: Fault, kind: str = "http", released: tuple[str, ...] = ()) -> bool:
+    def test_a_kill_excuses_a_lost_write_only_with_a_lease_or_a_full_disk(self) -> None:
+        def is_blamed(*faults: Fault, kind: str = "http") -> bool:
             history = history_of(
                 ALONE, MOVE, Fault(25.2, 30, Effect.KILL, "a1"), *faults, kind=kind)
-            history.writes, history.released = [Write("web", "a1", PORT + 1, 25, 25.1)], released
+            history.writes = [Write("web", "a1", PORT + 1, 25, 25.1)]
             return Guarantee.NEWEST in broken(history, missing(0, 0))
 
         self.assertTrue(is_blamed())
-        self.assertTrue(is_blamed(released=("a2",)))
-        self.assertFalse(is_blamed(released=("a1",)))
         self.assertFalse(is_blamed(kind="lease"))
         self.assertFalse(is_blamed(Fault(20, 28, Effect.FULL_DISK, "a1")))
 

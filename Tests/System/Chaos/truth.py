@@ -93,7 +93,7 @@ class Cluster:
         """The node was killed before its store or a peer surely had the write."""
         full = during(self.history.faults_of(write.node, Effect.FULL_DISK)).extended(STORE_RETRY)
         # A write without a lease waits for them, unless the disk is known to fail.
-        if (write.instance in self.permanent and write.node not in self.history.released
+        if (write.instance in self.permanent
                 and not full & between(write.ordered, write.acknowledged)):
             return False
         kept = (onward(write.acknowledged) & self.up[write.node] & ~self.stalled
