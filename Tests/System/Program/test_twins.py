@@ -18,7 +18,7 @@ SIDE_BY_SIDE = 3
 
 
 def play(seed, logs):
-    path = os.pathsep.join(str(ROOT / "Tests/System" / name) for name in ("Interop", "Chaos"))
+    path = os.pathsep.join(str(ROOT / "Tests/System" / name) for name in ("Interop", "Program", "Chaos"))
     return subprocess.run(
         [sys.executable, "-m", "twins", str(seed), str(ROUNDS), logs],
         env=os.environ | {"PYTHONPATH": path}, text=True, timeout=600 * ROUNDS,
