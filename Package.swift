@@ -157,9 +157,7 @@ let example: Target = .executableTarget(
     path: "Tests/Examples/Client")
 
 let slowTests: [Target] = [
-    test(
-        "EndToEndTests", of: ["Discovery", "example-node", "ProcessSupport"],
-        exclude: ["Fixtures"]),
+    test("EndToEndTests", of: ["Discovery", "example-node", "ProcessSupport"]),
     test(
         "ClientIntegrationTests",
         of: ["Discovery", "DiscoveryClient", "client-example", "ProcessSupport", .nioSSL]),

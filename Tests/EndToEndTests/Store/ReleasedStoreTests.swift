@@ -7,9 +7,7 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// The releases wrote store-1.1.0.db, store-1.2.0.db, store-1.3.0.db, store-1.4.0.db,
-    /// store-1.5.0.db and store-1.6.0.db, and gave the responses in store-1.1.0.json,
-    /// store-1.2.0.json, store-1.3.0.json, store-1.4.0.json, store-1.5.0.json and store-1.6.0.json.
+    /// Each release wrote its store.db, and gave the responses in its store.json.
     ///
     /// - 1.1.0 has clients of Consul and Eureka. The node here may not call loopback, so it makes
     ///   no HTTP check.
@@ -21,8 +19,7 @@ extension SideBySideTests {
     /// - 1.5.0 has a label, an edited instance, and copies from Consul and Eureka. The mirror has
     ///   removed one copy, and another is unlisted because its provider has registered itself.
     /// - 1.6.0 has every kind of record, a check with a secret, and a Eureka instance that has
-    ///   reported its status after an override. The same node wrote backup-1.6.0.db and
-    ///   export-1.6.0.ndjson.
+    ///   reported its status after an override. The same node wrote backup.db and export.ndjson.
     @Suite struct ReleasedStoreTests {
         private let folder: TemporaryFolder
 
@@ -72,18 +69,18 @@ extension SideBySideTests {
         }
 
         @Test(arguments: [
-            ("store-1.1.0", 4, 1), ("store-1.2.0", 5, 0), ("store-1.3.0", 5, 0),
-            ("store-1.4.0", 4, 1), ("store-1.5.0", 6, 1), ("store-1.6.0", 13, 3),
+            ("1.1.0", 4, 1), ("1.2.0", 5, 0), ("1.3.0", 5, 0),
+            ("1.4.0", 4, 1), ("1.5.0", 6, 1), ("1.6.0", 13, 3),
         ])
         func `a store of a release opens whole, also a second time`(
             name: String, responses: Int, tombstones: Int
         ) throws {
-            try StoreFixtureTests.install(name, in: folder)
+            try StoreFixtureTests.install("\(name)/store.db", in: folder)
             try expectWhole(name, responses: responses, tombstones: tombstones)
         }
 
         private func expectWhole(_ name: String, responses: Int, tombstones: Int) throws {
-            let file = try Data(contentsOf: StoreFixtureTests.fixture(name, "json"))
+            let file = try Data(contentsOf: Released.fixture("\(name)/store.json"))
             let recorded = try #require(JSONSerialization.jsonObject(with: file) as? [String: Any])
             #expect(recorded.count == responses)
             for _ in 0..<2 {
@@ -101,15 +98,15 @@ extension SideBySideTests {
 
         @Test func `a backup of 1.6.0 is restored whole`() throws {
             let source = try TemporaryFolder()
-            try StoreFixtureTests.install("backup-1.6.0", in: source)
+            try StoreFixtureTests.install("1.6.0/backup.db", in: source)
             let words = ["restore", source.path(of: "registry.db"), "--store", folder.path]
             #expect(try Command.run(words).code == 0)
-            try expectWhole("store-1.6.0", responses: 13, tombstones: 3)
+            try expectWhole("1.6.0", responses: 13, tombstones: 3)
             withExtendedLifetime(source) {}
         }
 
         private func releasedExport() throws -> String {
-            let file = StoreFixtureTests.fixture("export-1.6.0", "ndjson")
+            let file = Released.fixture("1.6.0/export.ndjson")
             return try String(contentsOf: file, encoding: .utf8)
         }
 
@@ -119,7 +116,7 @@ extension SideBySideTests {
 
         /// No response shows the secret of a check, but a backup holds it in plain text.
         @Test func `the checks of 1.6.0 keep their declarations and their secrets`() throws {
-            try StoreFixtureTests.install("store-1.6.0", in: folder)
+            try StoreFixtureTests.install("1.6.0/store.db", in: folder)
             let (node, target) = (try start(), try TemporaryFolder())
             #expect(
                 try timeless(Command.run(["export"], node).output) == timeless(releasedExport()))
@@ -144,7 +141,7 @@ extension SideBySideTests {
         }
 
         @Test func `the label of 1.5.0 names its cluster and its env`() throws {
-            try StoreFixtureTests.install("store-1.5.0", in: folder)
+            try StoreFixtureTests.install("1.5.0/store.db", in: folder)
             let stored = try StoreFile.read(folder.path(of: "registry.db")).contents.stored
             let label = try #require(stored?.label)
             #expect(label.cluster == "main" && label.env == "dev")
@@ -152,7 +149,7 @@ extension SideBySideTests {
         }
 
         @Test func `a copy of 1.5.0 is listed again when its provider deregisters`() throws {
-            try StoreFixtureTests.install("store-1.5.0", in: folder)
+            try StoreFixtureTests.install("1.5.0/store.db", in: folder)
             let node = try start()
             func isListed() throws -> Bool {
                 try node.get("/discovery/fetch?env=dev&appid=web&status=1").text
@@ -166,7 +163,7 @@ extension SideBySideTests {
 
         /// Release 1.2 set field 12 of a record for an instance that it took for dead.
         @Test func `the instances that 1.2.0 flagged are restored, and can renew`() throws {
-            try StoreFixtureTests.install("store-1.2.0", in: folder)
+            try StoreFixtureTests.install("1.2.0/store.db", in: folder)
             func flaggedCount() throws -> Int {
                 // Field 12 with the value 1, and then the tag of the instance.
                 let query = try Database(reading: folder.path(of: "registry.db")).prepare(
@@ -187,7 +184,7 @@ extension SideBySideTests {
 
         @Test func `the clients of 1.1.0 go on with their IDs, checks and operator actions`() throws
         {
-            try StoreFixtureTests.install("store-1.1.0", in: folder)
+            try StoreFixtureTests.install("1.1.0/store.db", in: folder)
             let node = try start()
             func passing() throws -> Set<String> {
                 let entries = try node.get("/v1/health/service/web?passing").json.list

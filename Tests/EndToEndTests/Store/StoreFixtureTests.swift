@@ -9,25 +9,20 @@ import Testing
 
 extension SideBySideTests {
     /// Stores of every format, each beside the responses of the node that wrote it. Release 1.0.0
-    /// wrote store-format1.db and store-format1.json. A new format adds a pair, like
-    /// store-format2.db and store-format2.json; no pair is ever written again.
+    /// wrote format1/. A new format adds a folder, and no folder is ever written again.
     @Suite struct StoreFixtureTests {
         private let folder: TemporaryFolder
 
         init() throws { folder = try TemporaryFolder() }
 
-        static func fixture(_ name: String, _ ending: String) -> URL {
-            Repository.root.appending(path: "Tests/EndToEndTests/Fixtures/\(name).\(ending)")
-        }
-
         private func install(_ format: StoreFormat) throws {
-            try Self.install("store-format\(format.rawValue)", in: folder)
+            try Self.install("format\(format.rawValue)/store.db", in: folder)
         }
 
         /// Puts the fixture into the folder, as if its node had stopped a moment ago.
         static func install(_ name: String, in folder: TemporaryFolder) throws {
             let path = folder.path(of: "registry.db")
-            try FileManager.default.copyItem(atPath: fixture(name, "db").path, toPath: path)
+            try FileManager.default.copyItem(atPath: Released.fixture(name).path, toPath: path)
             let now = Int(Date().timeIntervalSince1970) * 1_000_000_000
             let database = try Database(writing: path)
             try database.run(
@@ -43,7 +38,7 @@ extension SideBySideTests {
 
         private func expectWhole(_ format: StoreFormat) throws {
             let node = try NodeProcess(flags: ["--store", folder.path])
-            let file = Self.fixture("store-format\(format.rawValue)", "json")
+            let file = Released.fixture("format\(format.rawValue)/store.json")
             let recorded = try String(contentsOf: file, encoding: .utf8)
             /// Leaves out the times that count from the start of the node.
             func timeless(_ text: String) -> String {

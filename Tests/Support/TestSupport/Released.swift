@@ -1,7 +1,12 @@
-import Foundation
+package import Foundation
 
-/// The lists of the previous release, in Tests/Released/.
+/// The lists of the previous release and the stored files of all releases, in Tests/Released/.
 package enum Released {
+    /// `path` begins with the release, as in `1.6.0/store.db`.
+    package static func fixture(_ path: String) -> URL {
+        Repository.root.appending(path: "Tests/Released/Fixtures/\(path)")
+    }
+
     package static func path(_ file: String) -> String {
         Repository.root.appending(path: "Tests/Released/1.6.0/\(file)").path
     }

@@ -5,8 +5,8 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// `forward --state` of release 1.6.0 wrote the folder forward-1.6.0/ in front of the node of
-    /// store-1.6.0.db. When that node was down, it gave the responses in forward-1.6.0.json, and
+    /// `forward --state` of release 1.6.0 wrote the folder forward/ in front of the node of
+    /// store.db. When that node was down, it gave the responses in forward.json, and
     /// acknowledged registrations and deregistrations of all three APIs.
     @Suite struct ReleasedStateTests {
         private let state: TemporaryFolder
@@ -15,7 +15,7 @@ extension SideBySideTests {
 
         init() throws {
             (state, nodePort) = (try TemporaryFolder(), try ReservedPort())
-            let fixture = StoreFixtureTests.fixture("forward-1.6.0", "json").deletingPathExtension()
+            let fixture = Released.fixture("1.6.0/forward")
             // New files count as written a moment ago.
             for name in try FileManager.default.contentsOfDirectory(atPath: fixture.path) {
                 let text = try String(contentsOf: fixture.appending(path: name), encoding: .utf8)
@@ -50,7 +50,7 @@ extension SideBySideTests {
                 let data = try JSONSerialization.data(withJSONObject: value, options: .sortedKeys)
                 return String(decoding: data, as: UTF8.self)
             }
-            let file = try Data(contentsOf: StoreFixtureTests.fixture("forward-1.6.0", "json"))
+            let file = try Data(contentsOf: Released.fixture("1.6.0/forward.json"))
             let recorded = try #require(JSONSerialization.jsonObject(with: file) as? [String: Any])
             #expect(recorded.count == 4)
             for (target, response) in recorded {
@@ -62,7 +62,7 @@ extension SideBySideTests {
 
         @Test func `the writes of 1.6.0 take effect when a node returns`() throws {
             let store = try TemporaryFolder()
-            try StoreFixtureTests.install("store-1.6.0", in: store)
+            try StoreFixtureTests.install("1.6.0/store.db", in: store)
             let node = try NodeProcess(
                 NodeProcess.foreignProtocols,
                 flags: ["--store", store.path, "--listen", nodePort.address])
