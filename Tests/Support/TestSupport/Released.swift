@@ -8,7 +8,7 @@ package enum Released {
     }
 
     package static func path(_ file: String) -> String {
-        Repository.root.appending(path: "Tests/Released/1.6.0/\(file)").path
+        Repository.root.appending(path: "Tests/Released/2.0.0/\(file)").path
     }
 
     package static func lines(_ file: String) throws -> [String] {
