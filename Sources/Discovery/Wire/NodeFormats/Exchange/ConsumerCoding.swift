@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// The messages by which a node asks a peer for its consumers, in protocol version 2.
+/// The messages by which a node asks a peer for its consumers.
 enum ConsumerCoding {
     static func append(_ filter: ConsumerFilter, to out: inout [UInt8]) {
         typealias Field = Schema.ConsumerFilter

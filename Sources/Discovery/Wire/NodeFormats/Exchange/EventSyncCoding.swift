@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// The messages by which a node fetches the events of a peer, in protocol version 2.
+/// The messages by which a node fetches the events of a peer.
 enum EventSyncCoding {
     static func append(_ positions: [EventPosition], to out: inout [UInt8]) {
         for position in positions { out.append(Schema.List.items) { append(position, to: &$0) } }

@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// Writes and reads the requests and responses of indirect checks, in protocol version 2.
+/// Writes and reads the requests and responses of indirect checks.
 enum IndirectCheckCoding {
     static func append(_ checkRequests: [IndirectCheckRequest], to out: inout [UInt8]) {
         typealias Field = Schema.IndirectCheckRequest

@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// Writes the fields of records and events, for protocol version 2 and for store format 2.
+/// Writes the fields of records and events, for peers and for store format 2.
 enum RecordWriter {
     static func append(_ record: Record, to out: inout [UInt8]) {
         typealias Field = Schema.Record

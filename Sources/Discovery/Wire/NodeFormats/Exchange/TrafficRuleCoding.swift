@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// A traffic rule in a record of protocol version 2 and of store format 2.
+/// A traffic rule in a record of the replication protocol and of store format 2.
 ///
 /// The record's key says what the rule is about. Capitals stand for names, and `*` is literal:
 ///

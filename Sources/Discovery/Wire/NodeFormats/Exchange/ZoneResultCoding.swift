@@ -1,6 +1,6 @@
 import DiscoveryCore
 
-/// Writes and reads zone results, which only protocol version 2 has.
+/// Writes and reads zone results.
 enum ZoneResultCoding {
     static func append(_ query: ZoneResultQuery, to out: inout [UInt8]) {
         typealias Field = Schema.ZoneResultQuery
