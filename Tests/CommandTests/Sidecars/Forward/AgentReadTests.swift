@@ -130,14 +130,15 @@ struct AgentReadTests {
         #expect(world.get(pay).response?.index == 10 && world.log.count == 1)
     }
 
-    @Test func `a list that an older node has served since is forgotten`() {
-        world.get(pay)
-        world.setAll(.older)
-        world.get("/v1/status/leader")
-        world.wait(seconds: 2)
-        #expect(world.get(pay).response?.index == 10)
+    @Test(arguments: [AgentWorld.NodeState.up, .bilibili])
+    func `a list that a bilibili node has served since is forgotten`(state: AgentWorld.NodeState) {
+        let (fetch, app) = ("/discovery/fetch?env=dev&appid=a&status=1", AgentResponse.app(10))
+        world.registry = { _ in .native(0, data: [SharedBody(app)]).stating(.app("a", 10)) }
+        world.get(fetch)
+        world.setAll(state)
+        #expect(world.get(fetch).response?.code == 0)
         world.setAll(.killed)
-        #expect(world.get(pay).response?.status == 503)
+        #expect(world.get(fetch).text.contains(app) == (state == .up))
     }
 
     @Test(arguments: [false, true])

@@ -15,8 +15,8 @@ final class AgentWorld {
         case slow(TimeSpan)
         /// A proxy without its node, which gives every request this status.
         case proxy(Int)
-        /// Release 1.6, which states nothing.
-        case older
+        /// States nothing about its responses.
+        case bilibili
         /// Waits with an old store.
         case waiting
     }
@@ -188,7 +188,7 @@ final class AgentWorld {
         case _ where request.target == LearntNodes.target: response = .nodes(Self.addresses)
         case .unable: response = refusal
         case .up where isLate(request, at: node): response = refusal
-        case .up, .slow, .older:
+        case .up, .slow, .bilibili:
             response = registry(request)
             if response == nil, now - sent < timeouts[id] ?? .zero { return false }
             if response != nil { served.append(request) }
@@ -208,7 +208,7 @@ final class AgentWorld {
         var statement = NodeStatement(clusters[node], zone: "z")
         (statement.lists, statement.dependsOnCaller) = (lists, dependsOnCaller)
         (statement.clock, statement.isWaiting) = (clock(of: node), states[node] == .waiting)
-        return states[node] == .older ? nil : NodeStatement(text: statement.text)
+        return states[node] == .bilibili ? nil : NodeStatement(text: statement.text)
     }
 }
 

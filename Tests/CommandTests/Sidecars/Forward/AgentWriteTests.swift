@@ -184,17 +184,11 @@ struct AgentWriteTests {
         #expect(world.put("check/pass/c").response?.status == 404 && world.disk.isEmpty)
     }
 
-    @Test func `in front of older nodes the agent passes their errors on, and says so once`() {
-        world.setAll(.older)
+    @Test func `in front of bilibili nodes the agent passes their errors on, and says so once`() {
+        world.setAll(.bilibili)
         world.wait(seconds: 31)
         world.registry = { _ in AgentResponse(status: 500) }
-        #expect(world.put("check/pass/unknown").response?.status == 500)
-        world.setAll(.killed)
-        #expect(["good", "bad"].map { register($0).response?.status } == [200, 200])
-        world.registry = { AgentResponse(status: $0.body.ends(with: #"bad"}"#) ? 500 : 200) }
-        world.setAll(.older)
-        world.wait(seconds: 5)
-        #expect(world.disk.isEmpty && world.log.last?.contains("of bad is dropped") == true)
+        #expect(world.native(.cancel, "h").response?.status == 500 && world.disk.isEmpty)
         #expect(world.log.count { $0.contains("plain proxy") } == 1)
     }
 

@@ -5,7 +5,7 @@ internal import DiscoveryWire
 
 /// One file of `forward --state`: a line with a checksum, a line of JSON, and a body.
 struct StateFile {
-    /// The second format has a body in gzip, which release 1.6 must not take for a plain one.
+    /// The second format has a body in gzip.
     private static let (plainFormat, packedFormat): (Int64, Int64) = (1, 2)
 
     let fields: JSONTree

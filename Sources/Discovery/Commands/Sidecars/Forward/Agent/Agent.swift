@@ -24,7 +24,7 @@ struct Agent {
     var lastID = 0
     private var nextSweep = Instant.longAgo
     private var loggedOutage: Instant?
-    private var hasMetOlderNode = false
+    private var hasMetBilibiliNode = false
 
     init(nodes: LearntNodes) { self.nodes = Reachability(nodes) }
 
@@ -191,10 +191,10 @@ struct Agent {
     private mutating func noteResponse(
         _ response: AgentResponse, of node: ServerAddress, in step: inout AgentStep
     ) {
-        if response.statement == nil, !exchange(&hasMetOlderNode, with: true) {
+        if response.statement == nil, !exchange(&hasMetBilibiliNode, with: true) {
             step.log(
-                "\(node) is a bilibili node or has a release before 2.0, so this program is a "
-                    + "plain proxy for it, and remembers none of its lists")
+                "\(node) responds like a bilibili node, so this program is a plain proxy for it, "
+                    + "and remembers none of its lists")
         }
         nodes.noteResponse(of: node, response.statement, at: step.now)
     }

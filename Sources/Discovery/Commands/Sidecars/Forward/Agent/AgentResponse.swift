@@ -7,7 +7,7 @@ struct AgentResponse: Sendable {
     enum Source {
         /// A node that states so, or whose native envelope shows it.
         case node
-        /// Another success, or an error from an address that had an older node at the last probe.
+        /// Another success, or an error from an address that had a bilibili node at the last probe.
         case probablyNode
         /// A proxy, a node that waits with an old store, or a node of another cluster.
         case stranger

@@ -51,7 +51,7 @@ struct Reachability {
     private(set) var lastResponse = Instant.longAgo
     var isSuspected = true
     /// The addresses whose last sign of a node had no statement.
-    private(set) var olderNodes: Set<ServerAddress> = []
+    private(set) var bilibiliNodes: Set<ServerAddress> = []
     private let servers: [String]
     private var state = State.unknown
     private var failure = ""
@@ -85,12 +85,11 @@ struct Reachability {
         if let statement = response.statement {
             return !statement.isWaiting && (isGiven || learnt.admits(statement)) ? .node : .stranger
         }
-        let (isOlder, succeeds) = (
-            olderNodes.contains(node), request.route == nil && response.isSuccess
-        )
-        if isGiven, response.code != nil || succeeds && isOlder { return .node }
+        if isGiven, response.code != nil { return .node }
         // In an outage, the probes have just shown that a success is a proxy's own page.
-        let isLikely = succeeds ? isGiven && !isOutage : isOlder && !response.isUnable
+        let isLikely =
+            request.route == nil && response.isSuccess
+            ? isGiven && !isOutage : bilibiliNodes.contains(node) && !response.isUnable
         return isLikely ? .probablyNode : .stranger
     }
 
@@ -135,7 +134,7 @@ struct Reachability {
             if learnt.given.contains(node) { failure = "\(node): \(problem)" }
             if time < Self.quickFailure { round?.hanging.remove(node) }
             if round == nil, node == failover.order[0] { isSuspected = true }
-            olderNodes.remove(node)
+            bilibiliNodes.remove(node)
             if !learnt.given.contains(node) { noteFailure(of: node) }
         } else if time < Self.usualLimit {
             limit = Self.usualLimit
@@ -166,9 +165,9 @@ struct Reachability {
             round?.responsive.append(node)
         }
         if statement == nil {
-            olderNodes.insert(node)
-        } else if !olderNodes.isEmpty {
-            olderNodes.remove(node)
+            bilibiliNodes.insert(node)
+        } else if !bilibiliNodes.isEmpty {
+            bilibiliNodes.remove(node)
         }
         if let statement {
             learnt.cluster = statement.cluster

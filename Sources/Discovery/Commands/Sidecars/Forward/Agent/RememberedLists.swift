@@ -96,7 +96,7 @@ struct RememberedLists {
     ) {
         let hasLists = response.isSuccess || response.isNotFound
         guard let statement = response.statement, !response.isDenied else {
-            // After an older node's list, the remembered one would take the machine back.
+            // After a bilibili node's list, the remembered one would take the machine back.
             let isOutdated = response.isDenied || hasLists && response.source == .node
             guard isOutdated, response.source != .stranger else { return }
             return (kind.keys + kind.keys.map(\.forEverybody)).forEach { remove($0) }
