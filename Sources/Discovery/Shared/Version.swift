@@ -2,7 +2,7 @@
 package enum Version {
     package static let number = "2.0.0"
     /// The earliest release whose nodes work beside this one.
-    package static let oldestPeer = "1.6"
+    package static let oldestPeer = "2.0"
 
     /// False for a text that is no version, such as that of a peer which is not registered.
     package static func isTooOld(_ version: String) -> Bool {

@@ -105,10 +105,10 @@ extension SideBySideTests {
 
         /// A bilibili node has versions of its own, and sends no header.
         @Test(arguments: [
-            ("1.5.0", true, true), ("1.6.0", true, false), ("1.10.0", true, false),
+            ("1.6.0", true, true), ("2.0.0", true, false), ("10.0.0", true, false),
             ("1.2.0", false, false),
         ])
-        func `a peer of a release before 1_6 is a problem`(
+        func `a peer of a release before 2_0 is a problem`(
             version: String, hasHeader: Bool, isTooOld: Bool
         ) throws {
             let header = "Discovery-Node: 1 00c0ffee00c0ffee"
@@ -135,6 +135,7 @@ extension SideBySideTests {
             let check = try Command.run(["upgrade-check"], node)
             let text = check.output + check.errors
             #expect(text.contains("runs release \(version), which") == isTooOld, "\(text)")
+            #expect(text.contains("to 2.0 first, or stop all nodes at once") == isTooOld)
         }
 
         @Test(arguments: ["auth.file", "its configuration file"])

@@ -25,8 +25,7 @@ extension SideBySideTests {
         @Test(arguments: ["sh001", "sh002"])
         func `a node that refuses every exchange shows everywhere`(zone: String) throws {
             let port = try ReservedPort()
-            let peer = try BilibiliPeer(
-                headers: ["Discovery-Node: 1 00c0ffee00c0ffee", "Discovery-Exchange: 3"])
+            let peer = try BilibiliPeer(headers: ["Discovery-Node: 1 00c0ffee00c0ffee"])
             peer.answer { $0.route == "exchange" ? #"{"code":-400,"message":"only 3"}"# : nil }
             let seats = [
                 NodeGroup.Seat(name: "node1", zone: "sh001", port: port, address: port.address),

@@ -35,9 +35,7 @@ extension Cluster {
         // A response that has waited for the end of a pause is too old to be merged.
         case .answered(.entries(let differences)) where step.input.age == .zero:
             take(differences, to: page, from: peer, registry, in: &step)
-        // A peer of release 1.6 responds with `changes` until it has judged its store.
-        case .answered(.entries), .answered(.later), .answered(.changes):
-            abortRound(with: peer, at: step.now)
+        case .answered(.entries), .answered(.later): abortRound(with: peer, at: step.now)
         default: stopWaiting(for: peer, at: step.now)
         }
     }

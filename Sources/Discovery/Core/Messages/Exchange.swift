@@ -122,9 +122,6 @@ package struct ChangesReply: Equatable, Sendable {
     /// The zones that the responder has many records for, or gets a transfer of the registry from.
     package var backlogZones: [String] = []
     package var past = Past()
-    /// Whether the responder has loaded no store. A peer of release 1.6 then sends its tombstones,
-    /// because it knows no `Entries.tombstonesAfter`.
-    package var lacksRemovals = false
 
     package init() {}
 }

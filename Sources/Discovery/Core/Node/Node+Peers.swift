@@ -163,7 +163,7 @@ extension Node {
         (reply.refused, reply.isStuttering) = (changes.unreadable, pauses.isStuttering)
         cluster.describeLinks(in: &reply, at: step.now)
         if !checks.isEmpty { reply.missed = cluster.missedAddresses }
-        (reply.past, reply.lacksRemovals) = (past(in: step), !restoration.hasLoaded)
+        reply.past = past(in: step)
         let bytesMax = settings.cluster.replyBytesMax
         // Anti-entropy finds what the response has no room for.
         func sendBack(_ record: Record) {

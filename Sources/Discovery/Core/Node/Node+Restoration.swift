@@ -81,7 +81,6 @@ extension Node {
         if tookInstances, count > 0, last.missing <= count / 20 {
             watches.readiness.take(.restoredAll, in: &step)
         }
-        restoration.hasLoaded = true
         guard last.isRestoredBackup || last.label?.unconfirmedSince == nil else { return }
         restoration.hasOwnHistory = true
         if last.missing == 0, !last.isRestoredBackup, !restoration.isStoreLost {

@@ -11,7 +11,6 @@ struct Restoration {
     var judgement: Judgement?
     /// From `Effect.waiting` until `Effect.joined`.
     var isWaiting = false
-    var hasLoaded = false
     /// Whether the store had history, or the node has found its cluster new.
     var hasOwnHistory = false
     /// See `Transaction.isCaughtUp`.

@@ -99,7 +99,7 @@ struct ActionLog: Equatable {
         for kind in OperatorActions.Kind.allCases where other.versions[kind] > versions[kind] {
             give(kind, as: other.actions, version: other.versions[kind])
         }
-        // A node of 1.6 gives an own report the version of an operator's override that is equal.
+        // In a store of 1.6, an own report may have the version of an operator's equal override.
         let isSameOverride =
             versions.override == other.versions.override
             && actions.override == other.actions.override

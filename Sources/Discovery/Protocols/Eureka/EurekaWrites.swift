@@ -24,7 +24,7 @@ struct EurekaWrites {
             body: body, app: path.text("app")?.lowercased() ?? "")
         var decoded = register(sent, in: app, caller: caller, zone: zone)
         if let alias = sent.alias {
-            // A node of 1.6 keeps such an instance under its alias.
+            // A store or an export of 1.6 has such an instance under its alias.
             decoded = .lookup(.host(app, hostname: alias, isExact: true)) { found, _ in
                 let hasID = found.instance?.content.value(for: EurekaRegistration.idKey) != nil
                 let former = hasID ? found.instance?.key : nil

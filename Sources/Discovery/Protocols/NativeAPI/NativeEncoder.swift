@@ -141,16 +141,16 @@ struct PeerEncoder: ResponseEncoder {
     init(_ id: NodeID, isStoreFailing: @escaping @Sendable () -> Bool) {
         (self.id, self.isStoreFailing) = (id, isStoreFailing)
         let status = NativeHeads.status(0)
-        let identity = NodeHeader.identity(id)
+        let identity = (NodeHeader.name, NodeHeader.value(id))
         nodes = ResponseHead(
             status: 200, contentType: ResponseHead.json,
-            headers: [status, NativeHeads.trace] + identity)
+            headers: [status, NativeHeads.trace, identity])
         notReady = ResponseHead(
             status: 200, contentType: ResponseHead.json,
-            headers: [NativeHeads.status(Refusal.notReady.code), NativeHeads.trace] + identity,
+            headers: [NativeHeads.status(Refusal.notReady.code), NativeHeads.trace, identity],
             code: .outcome(Refusal.notReady.code))
         exchanged = ResponseHead(
-            status: 200, contentType: PeerRequestWriter.exchangeType, headers: [status] + identity)
+            status: 200, contentType: PeerRequestWriter.exchangeType, headers: [status, identity])
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {

@@ -109,7 +109,9 @@ struct Diagnosis {
         }
         if peer.link?.kind == .own, Version.isTooOld(peer.version) {
             let cause = "\(name) runs release \(peer.version), which is too old for \(own)"
-            let remedy = "upgrade it to \(Version.oldestPeer) or later"
+            let remedy =
+                "upgrade all nodes to \(Version.oldestPeer) first, or stop all nodes at once and "
+                + "upgrade them"
             found.append(
                 Problem(.peerTooOld, name, .critical, blocksRestart: true, cause, remedy: remedy))
         }

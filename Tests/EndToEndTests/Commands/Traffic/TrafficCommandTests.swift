@@ -64,9 +64,7 @@ extension SideBySideTests {
             try run("schedule list", group[1], code: 1)
         }
 
-        @Test func `rules outlive a kill, are in a backup, and are left out for release 1_0`()
-            throws
-        {
+        @Test func `rules outlive a kill, and are in a backup`() throws {
             let folder = try TemporaryFolder()
             func start(_ name: String) throws -> NodeProcess {
                 try NodeProcess(flags: ["--store", folder.path(of: name)])

@@ -122,14 +122,8 @@ extension SmokeTests {
                 all + #"{"demo.app":[\#(c),\#(a),\#(b)],"infra.discovery":[\#(own)]}}"#)
             // The one answer with more headers than a bilibili node's: how nodes know each other.
             var nodes = try node.get("/discovery/nodes")
-            let mark = try #require(
-                nodes.head.firstMatch(
-                    of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}\r\nDiscovery-Exchange: 2/))
+            let mark = try #require(nodes.head.firstMatch(of: /\r\nDiscovery-Node: 1 [0-9a-f]{16}/))
             nodes.head.removeSubrange(mark.range)
-            let capabilities = try #require(
-                nodes.head.firstRange(
-                    of: "\r\nDiscovery-Capabilities: witness, traffic, shaping, compact, summary"))
-            nodes.head.removeSubrange(capabilities)
             try expect(
                 nodes, code: "0",
                 all + #"[{"addr":"127.0.0.1:\#(node.port)","status":0,"zone":"sh001"}]}"#)

@@ -29,14 +29,6 @@ import Testing
         #expect(NodeHeader.read(bytes("2 0000000000c0ffee").span) == NodeID(0xC0FFEE))
     }
 
-    @Test func `the headers are those by which release 1_6 knows a full peer`() {
-        #expect(
-            NodeHeader.identity(NodeID(1)).map { "\($0): \($1)" } == [
-                "Discovery-Node: 1 0000000000000001", "Discovery-Exchange: 2",
-                "Discovery-Capabilities: witness, traffic, shaping, compact, summary",
-            ])
-    }
-
     @Test func `no header names nobody`() {
         #expect(NodeHeader.read(nil) == nil)
     }

@@ -62,7 +62,7 @@ struct CompactCodingTests {
     @Test func `a response describes the responder's links`() throws {
         var (reply, written) = (ChangesReply(), [UInt8]())
         (reply.unsteady, reply.isStuttering, reply.backlogZones) = (["d2:1", "d3:1"], true, ["z"])
-        (reply.past, reply.lacksRemovals) = (Self.past, true)
+        reply.past = Self.past
         ExchangeWriter.append(ExchangeReply.changes(reply), to: &written)
         #expect(try ExchangeReader.reply(written.span) == .changes(reply))
     }

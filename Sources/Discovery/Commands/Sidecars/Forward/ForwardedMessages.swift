@@ -7,9 +7,9 @@ internal import DiscoveryShared
 enum ForwardedHeaders {
     /// With these a client could pose as a peer, as another address, or as this program.
     private static let posing: [StaticString] = [
-        "Discovery-Node", "Discovery-Cluster", "Discovery-Exchange", "Discovery-Capabilities",
-        "Discovery-Settings", "X-Forwarded-For", "X-Real-IP", "Forwarded", NodeStatement.header,
-        NodeStatement.ageHeader, NodeStatement.deadlineHeader, NodeStatement.zoneHeader,
+        "Discovery-Node", "Discovery-Cluster", "Discovery-Settings", "X-Forwarded-For", "X-Real-IP",
+        "Forwarded", NodeStatement.header, NodeStatement.ageHeader, NodeStatement.deadlineHeader,
+        NodeStatement.zoneHeader,
     ]
     private static let ofClient = posing + ["Host", "Expect", "Accept-Encoding"]
 

@@ -24,10 +24,10 @@ package struct Problem: Equatable, Sendable {
         /// - Forbids a restart: yes
         /// - Remedy: Make the node a seed of the peer. Compare `cluster.token`, env and release.
         case peerRefusing = "peer_refusing"
-        /// A peer runs a release before 1.6, which may lose records or miss heartbeats.
+        /// A peer runs a release before 2.0, which may lose records or miss heartbeats.
         /// - Severity: critical
         /// - Forbids a restart: yes
-        /// - Remedy: Upgrade the peer to 1.6 or later.
+        /// - Remedy: Upgrade all nodes to 2.0 first, or stop all nodes at once and upgrade them.
         case peerTooOld = "peer_too_old"
         /// The node refuses a caller that acts as a node.
         /// - Severity: critical for a bilibili node among the peers, else warning
@@ -149,7 +149,7 @@ package struct Problem: Equatable, Sendable {
             case .nameTaken: "each node has its own name"
             case .peerUnreachable: "the peer responds, or is neither a seed nor registered"
             case .peerRefusing: "the peer accepts a message"
-            case .peerTooOld: "the peer runs release 1.6 or later, or has left"
+            case .peerTooOld: "the peer runs release 2.0 or later, or has left"
             case .peerRefused: "the node has refused no such write for 45 s"
             case .peerUnsteady, .packetLoss: "the link has recovered"
             case .peerBehind: "the nodes have caught up"

@@ -7,15 +7,6 @@ package enum NodeHeader {
     private static let prefix = "1 "
     private static let digits = 16
 
-    /// The headers by which a response shows that its node has the replication protocol. A node of
-    /// release 1.6 takes a peer without the last two for an older one; this release reads neither.
-    package static func identity(_ node: NodeID) -> [(String, String)] {
-        [
-            (name, value(node)), ("Discovery-Exchange", "\(Schema.version)"),
-            ("Discovery-Capabilities", "witness, traffic, shaping, compact, summary"),
-        ]
-    }
-
     package static func value(_ node: NodeID) -> String {
         let text = String(node.rawValue, radix: 16)
         return prefix + String(repeating: "0", count: digits - text.utf8.count) + text

@@ -217,7 +217,6 @@ package struct ExchangeReader {
             case .unsteady: reply.unsteady.append(try name(value, bytes))
             case .isStuttering: reply.isStuttering = try value.flag()
             case .backlogZones: reply.backlogZones.append(try name(value, bytes))
-            case .lacksRemovals: reply.lacksRemovals = try value.flag()
             }
         }
         return reply

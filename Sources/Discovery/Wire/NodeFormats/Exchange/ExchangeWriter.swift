@@ -154,7 +154,6 @@ package enum ExchangeWriter {
         if reply.isStuttering { out.append(Field.isStuttering, flag: true) }
         for zone in reply.backlogZones { out.append(Field.backlogZones, bytes: zone.utf8) }
         append(reply.past, to: &out)
-        if reply.lacksRemovals { out.append(Field.lacksRemovals, flag: true) }
     }
 
     private static func append(

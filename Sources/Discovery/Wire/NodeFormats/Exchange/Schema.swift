@@ -1,4 +1,4 @@
-/// The field numbers of protocol version 2 and of store format 2.
+/// The field numbers of the replication protocol and of store format 2.
 ///
 /// Released nodes and their files depend on these numbers: add fields, but never change one or use
 /// its number again. ../FORMAT.md has the types, and docs/internals/replication.md has the
@@ -84,8 +84,8 @@ package enum Schema {
         case unsteady = 7
         case isStuttering = 8
         case backlogZones = 9
-        case lacksRemovals = 13
-        // 10, 12 and 15 are in `Past`. 11 and 14 described an unconfirmed store.
+        // 10, 12 and 15 are in `Past`. 11 and 14 described an unconfirmed store. Nodes of 2.0 send
+        // a flag with the number 13, which is skipped.
     }
 
     /// `ChangesResponse` and `Differences` have these among their other fields.
