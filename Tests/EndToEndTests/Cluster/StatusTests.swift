@@ -138,6 +138,49 @@ extension SideBySideTests {
             #expect(text.contains("to 2.0 first, or stop all nodes at once") == isTooOld)
         }
 
+        /// The node knows `infra.discovery` only in its env, and lists its peer as lost.
+        @Test func `status works at a bilibili node`() throws {
+            let (peer, other) = (try BilibiliPeer(), try ReservedPort())
+            let own = """
+                {"zone":"sh001","env":"dev","appid":"infra.discovery","hostname":"old","status":1,
+                "addrs":["http://\(peer.address)"],"dirty_timestamp":1}
+                """
+            let data = [
+                "fetch": #"{"instances":{"sh001":[\#(own)]}}"#,
+                "fetch/all": #"{"infra.discovery":[\#(own)]}"#,
+                "nodes": """
+                [{"addr":"\(peer.address)","zone":"sh001","status":0},
+                {"addr":"\(other.address)","zone":"sh001","status":1}]
+                """,
+            ]
+            peer.answer { request in
+                if request.route == "fetch", !request.path.contains("env=dev") {
+                    return #"{"code":-404}"#
+                }
+                return data[request.route].map { #"{"code":0,"data":\#($0)}"# }
+                    ?? BilibiliPeer.noRoute
+            }
+            let status = try Command.run(["status", "--json", "--server", peer.address])
+            let problems = try JSON(Array(status.output.utf8))["problems"].list
+            let kinds = try problems.map { try "\($0["kind"].string) \($0["severity"].string)" }
+            #expect(kinds == ["peer_behind warning"])
+            withExtendedLifetime((peer, other)) {}
+        }
+
+        @Test func `a bilibili node whose writes are refused is a critical problem`() throws {
+            let peer = try BilibiliPeer()
+            let node = try NodeProcess(
+                "nodes = [\"\(peer.address)\"]\ncluster.token = \"\(GuardedNode.clusterToken)\"\n")
+            #expect(try !node.problems().contains { $0.hasPrefix("peer_refused") })
+            let replicated = [("replication", "true"), ("from_zone", "true")]
+            #expect(
+                try node.renew("a", replicated).code == -403 && node.comesToHave("peer_refused"))
+            let problems = try node.get("/discovery/status").json["data"]["problems"].list
+            let refused = try problems.first { try $0["kind"].string == "peer_refused" }
+            #expect(try refused?["severity"].string == "critical")
+            withExtendedLifetime(peer) {}
+        }
+
         @Test(arguments: ["auth.file", "its configuration file"])
         func `no restart is approved while a node would not start`(file: String) throws {
             let folder = try TemporaryFolder()

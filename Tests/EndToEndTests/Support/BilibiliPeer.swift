@@ -38,6 +38,8 @@ final class BilibiliPeer {
     static let done = #"{"code":0,"message":"0","ttl":1}"#
     /// What fetch/all answers where no instance is.
     static let nothing = #"{"code":0,"message":"0","ttl":1,"data":{}}"#
+    /// This body is sent with the status 404.
+    static let noRoute = "404 page not found"
 
     let port: UInt16
     private let shared: Shared
@@ -144,8 +146,9 @@ final class BilibiliPeer {
             connections[index].received += piece[..<count]
             while let (request, end) = BilibiliPeer.parse(connections[index].received) {
                 connections[index].received.removeFirst(end)
-                let isKnown = !["balance", "registered", "why"].contains(request.route)
-                let body = isKnown ? serve(request) : "404 page not found"
+                let isServed = !["balance", "registered", "why"].contains(request.route)
+                let body = isServed ? serve(request) : BilibiliPeer.noRoute
+                let isKnown = body != BilibiliPeer.noRoute
                 let head =
                     "HTTP/1.1 \(isKnown ? "200 OK" : "404 Not Found")\r\n"
                     + "Content-Type: application/json; charset=utf-8\r\n"
