@@ -63,6 +63,8 @@ extension SideBySideTests {
                     case ("node", "NOTIFY_SOCKET"): try tellsSystemd("READY=1")
                     case ("node", "WATCHDOG_USEC"): try tellsSystemd("WATCHDOG=1")
                     case ("node", "RUNTIME_DIRECTORY"): try getsResultOfReload(name)
+                    case (_, "STATE_DIRECTORY"), (_, "XDG_STATE_HOME"), (_, "HOME"):
+                        try holdsState(name, of: row[0] == "node" ? "serve" : "forward")
                     case ("node", _): try changesSettings(name)
                     case ("command", "DISCOVERY_NODES"): try namesNode(name)
                     case ("command", "DISCOVERY_ADMIN"): try namesAdminPort(name)
@@ -102,6 +104,21 @@ extension SideBySideTests {
             let with = try FinishedCommand(words, Self.place.merging([name: Self.marker]) { $1 })
             let without = try FinishedCommand(words, Self.place)
             return with.code == 0 && with.output != without.output
+        }
+
+        /// A process on port 0 has no default folder.
+        private func holdsState(_ name: String, of command: String) throws -> Bool {
+            let (folder, port, node) = (
+                try TemporaryFolder(), try ReservedPort(), try NodeProcess()
+            )
+            let more = command == "serve" ? ["--admin", ""] : ["--server", node.clientAddress]
+            let child = try Command.start(
+                [command, "--listen", port.address] + more, variables: [name: folder.path])
+            defer { withExtendedLifetime((folder, port, node, child)) {} }
+            return try eventually {
+                try FileManager.default.subpathsOfDirectory(atPath: folder.path)
+                    .contains { $0.hasSuffix("\(port.number)") }
+            }
         }
 
         private func tellsSystemd(_ message: String) throws -> Bool {
