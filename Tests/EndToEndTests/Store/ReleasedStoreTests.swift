@@ -20,7 +20,14 @@ extension SideBySideTests {
     ///   removed one copy, and another is unlisted because its provider has registered itself.
     /// - 1.6.0 has every kind of record, a check with a secret, and a Eureka instance that has
     ///   reported its status after an override. The same node wrote backup.db and export.ndjson.
+    /// - 2.0.0 has all that too, and imported pods, copies from Consul and Eureka, an instance that
+    ///   waits for its first check, and Eureka's IDs in metadata. In killed.db, the later half of
+    ///   the writes is still in the journal.
     @Suite struct ReleasedStoreTests {
+        private static let counts: [String: (responses: Int, tombstones: Int)] = [
+            "1.1.0": (4, 1), "1.2.0": (5, 0), "1.3.0": (5, 0), "1.4.0": (4, 1), "1.5.0": (6, 1),
+            "1.6.0": (13, 3), "2.0.0": (19, 3),
+        ]
         private let folder: TemporaryFolder
 
         init() throws { folder = try TemporaryFolder() }
@@ -68,19 +75,15 @@ extension SideBySideTests {
             }
         }
 
-        @Test(arguments: [
-            ("1.1.0", 4, 1), ("1.2.0", 5, 0), ("1.3.0", 5, 0),
-            ("1.4.0", 4, 1), ("1.5.0", 6, 1), ("1.6.0", 13, 3),
-        ])
-        func `a store of a release opens whole, also a second time`(
-            name: String, responses: Int, tombstones: Int
-        ) throws {
-            try StoreFixtureTests.install("\(name)/store.db", in: folder)
-            try expectWhole(name, responses: responses, tombstones: tombstones)
+        @Test(arguments: Self.counts.keys.map { "\($0)/store.db" }.sorted() + ["2.0.0/killed.db"])
+        func `a store of a release opens whole, also a second time`(file: String) throws {
+            try StoreFixtureTests.install(file, in: folder)
+            try expectWhole(String(file.prefix { $0 != "/" }))
         }
 
-        private func expectWhole(_ name: String, responses: Int, tombstones: Int) throws {
-            let file = try Data(contentsOf: Released.fixture("\(name)/store.json"))
+        private func expectWhole(_ release: String) throws {
+            let (responses, tombstones) = try #require(Self.counts[release])
+            let file = try Data(contentsOf: Released.fixture("\(release)/store.json"))
             let recorded = try #require(JSONSerialization.jsonObject(with: file) as? [String: Any])
             #expect(recorded.count == responses)
             for _ in 0..<2 {
@@ -96,18 +99,18 @@ extension SideBySideTests {
             }
         }
 
-        @Test func `a backup of 1.6.0 is restored whole`() throws {
+        @Test(arguments: ["1.6.0", "2.0.0"])
+        func `a backup of a release is restored whole`(release: String) throws {
             let source = try TemporaryFolder()
-            try StoreFixtureTests.install("1.6.0/backup.db", in: source)
+            try StoreFixtureTests.install("\(release)/backup.db", in: source)
             let words = ["restore", source.path(of: "registry.db"), "--store", folder.path]
             #expect(try Command.run(words).code == 0)
-            try expectWhole("1.6.0", responses: 13, tombstones: 3)
+            try expectWhole(release)
             withExtendedLifetime(source) {}
         }
 
-        private func releasedExport() throws -> String {
-            let file = Released.fixture("1.6.0/export.ndjson")
-            return try String(contentsOf: file, encoding: .utf8)
+        private func export(of release: String) throws -> String {
+            try String(contentsOf: Released.fixture("\(release)/export.ndjson"), encoding: .utf8)
         }
 
         private func timeless(_ export: String) -> [Substring] {
@@ -115,20 +118,22 @@ extension SideBySideTests {
         }
 
         /// No response shows the secret of a check, but a backup holds it in plain text.
-        @Test func `the checks of 1.6.0 keep their declarations and their secrets`() throws {
-            try StoreFixtureTests.install("1.6.0/store.db", in: folder)
+        @Test(arguments: ["1.6.0", "2.0.0"])
+        func `stored checks keep their declarations and their secrets`(release: String) throws {
+            try StoreFixtureTests.install("\(release)/store.db", in: folder)
             let (node, target) = (try start(), try TemporaryFolder())
-            #expect(
-                try timeless(Command.run(["export"], node).output) == timeless(releasedExport()))
+            let exported = try Command.run(["export"], node).output
+            #expect(try timeless(exported) == timeless(export(of: release)))
             let backup = target.url.appending(path: "backup.db")
             _ = try Command.run(["backup", backup.path, "--admin", "127.0.0.1:\(node.adminPort)"])
             #expect(try Data(contentsOf: backup).ranges(of: "hush".utf8).count == 2)
             withExtendedLifetime((node, target)) {}
         }
 
-        @Test func `an export of 1.6.0 is imported whole`() throws {
+        @Test(arguments: [("1.6.0", 23), ("2.0.0", 33)])
+        func `an export of a release is imported whole`(release: String, count: Int) throws {
             let service = try CheckedService()
-            let export = try releasedExport()
+            let export = try export(of: release)
                 .replacing(/http:\/\/127\.110\.0\.1:[0-9]+/, with: service.url)
             try folder.write("export", export)
             let node = try NodeProcess(
@@ -136,12 +141,13 @@ extension SideBySideTests {
             let imported = try Command.run(["import", folder.path(of: "export")], node)
             #expect(imported.code == 0, "\(imported.errors)")
             let lines = timeless(try Command.run(["export"], node).output)
-            #expect(lines == timeless(export) && lines.count == 23)
+            #expect(lines == timeless(export) && lines.count == count)
             withExtendedLifetime(service) {}
         }
 
-        @Test func `the label of 1.5.0 names its cluster and its env`() throws {
-            try StoreFixtureTests.install("1.5.0/store.db", in: folder)
+        @Test(arguments: ["1.5.0/store.db", "2.0.0/store.db", "2.0.0/killed.db"])
+        func `a stored label names its cluster and its env`(file: String) throws {
+            try StoreFixtureTests.install(file, in: folder)
             let stored = try StoreFile.read(folder.path(of: "registry.db")).contents.stored
             let label = try #require(stored?.label)
             #expect(label.cluster == "main" && label.env == "dev")

@@ -25,13 +25,22 @@ extension SideBySideTests {
             try FileManager.default.copyItem(atPath: Released.fixture(name).path, toPath: path)
             let now = Int(Date().timeIntervalSince1970) * 1_000_000_000
             let database = try Database(writing: path)
+            func has(_ table: String) throws -> Bool {
+                try database.integer("SELECT count(*) FROM sqlite_master WHERE name = '\(table)'")
+                    > 0
+            }
+            let hasJournal = try has("journal")
+            if hasJournal {
+                try database.run(
+                    "UPDATE journal SET heard = heard + \(now) - (SELECT time FROM last_write)")
+            }
             try database.run(
                 """
                 UPDATE records SET heard = heard + \(now) - (SELECT time FROM last_write);
                 UPDATE last_write SET time = \(now)
                 """)
-            // A label counts only if it has the time of the last write.
-            if try database.integer("SELECT count(*) FROM sqlite_master WHERE name = 'label'") > 0 {
+            // Without a journal, a label counts only if it has the time of the last write.
+            if try has("label"), !hasJournal {
                 try database.run("UPDATE label SET time = \(now)")
             }
         }

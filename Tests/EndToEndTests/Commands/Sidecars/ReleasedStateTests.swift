@@ -5,64 +5,69 @@ import Testing
 @testable import ProcessSupport
 
 extension SideBySideTests {
-    /// `forward --state` of release 1.6.0 wrote the folder forward/ in front of the node of
-    /// store.db. When that node was down, it gave the responses in forward.json, and
-    /// acknowledged registrations and deregistrations of all three APIs.
+    /// `forward` of each release wrote the folder forward/ in front of the node of its store.db.
+    /// When that node was down, it gave the responses in forward.json, and acknowledged
+    /// registrations and deregistrations of all three APIs. 2.0.0 also has a list in gzip, and the
+    /// report of a TTL check.
     @Suite struct ReleasedStateTests {
         private let state: TemporaryFolder
         private let nodePort: ReservedPort
-        private let forwarder: ForwarderProcess
 
-        init() throws {
-            (state, nodePort) = (try TemporaryFolder(), try ReservedPort())
-            let fixture = Released.fixture("1.6.0/forward")
+        init() throws { (state, nodePort) = (try TemporaryFolder(), try ReservedPort()) }
+
+        private func forward(from release: String) throws -> ForwarderProcess {
+            let fixture = Released.fixture("\(release)/forward")
             // New files count as written a moment ago.
             for name in try FileManager.default.contentsOfDirectory(atPath: fixture.path) {
-                let text = try String(contentsOf: fixture.appending(path: name), encoding: .utf8)
-                try state.write(name, Self.readdressed(text, to: nodePort.address))
+                try readdressed(Data(contentsOf: fixture.appending(path: name)))
+                    .write(to: state.url.appending(path: name))
             }
-            forwarder = try ForwarderProcess(
-                to: [nodePort.address], flags: ["--state", state.path])
+            return try ForwarderProcess(to: [nodePort.address], flags: ["--state", state.path])
         }
 
-        /// A list names its nodes, and `forward` drops the lists of other nodes.
-        private static func readdressed(_ file: String, to address: String) throws -> String {
-            let parts = file.split(separator: "\n", maxSplits: 1)
-            try #require(parts[0] == checksum(of: parts[1]))
-            let content = parts[1].replacing(
-                /"servers":\["[0-9.:]+"\]/, with: #""servers":["\#(address)"]"#)
-            return "\(checksum(of: content))\n\(content)"
+        /// A file names its nodes, and `forward` drops the lists of other nodes.
+        private func readdressed(_ file: Data) throws -> Data {
+            let parts = file.split(separator: 0x0A, maxSplits: 2, omittingEmptySubsequences: false)
+            let fields = String(decoding: parts[1], as: UTF8.self)
+                .replacing(/"servers":\["[0-9.:]+"\]/, with: #""servers":["\#(nodePort.address)"]"#)
+            try #require(file.starts(with: Self.checksum(of: file[parts[1].startIndex...])))
+            let content = Data("\(fields)\n".utf8) + parts[2]
+            return Self.checksum(of: content) + content
         }
 
-        /// FNV-1a, which the files of 1.6.0 have in their first line.
-        private static func checksum(of content: Substring) -> String {
+        /// The first line of a file: FNV-1a of the rest.
+        private static func checksum(of content: Data) -> Data {
             var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-            for byte in content.utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
-            return String(hash, radix: 16)
+            for byte in content { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
+            return Data("\(String(hash, radix: 16))\n".utf8)
         }
 
-        private func exchange(_ request: String) throws -> HTTPReply {
-            try HTTPClient(port: forwarder.port).exchange(request)
-        }
-
-        @Test func `the lists of 1.6.0 are served while no node responds`() throws {
+        @Test(arguments: [("1.6.0", 4), ("2.0.0", 5)])
+        func `saved lists are served while no node responds`(release: String, count: Int) throws {
+            let forwarder = try forward(from: release)
             func text(_ value: Any) throws -> String {
                 let data = try JSONSerialization.data(withJSONObject: value, options: .sortedKeys)
                 return String(decoding: data, as: UTF8.self)
             }
-            let file = try Data(contentsOf: Released.fixture("1.6.0/forward.json"))
+            let file = try Data(contentsOf: Released.fixture("\(release)/forward.json"))
             let recorded = try #require(JSONSerialization.jsonObject(with: file) as? [String: Any])
-            #expect(recorded.count == 4)
+            #expect(recorded.count == count)
             for (target, response) in recorded {
-                let body = try exchange(HTTPRequest.get(target, ["Accept: application/json"])).body
+                let request = HTTPRequest.get(target, ["Accept: application/json"])
+                let body = try HTTPClient(port: forwarder.port).exchange(request).body
                 #expect(try text(JSONSerialization.jsonObject(with: Data(body))) == text(response))
             }
             #expect(!forwarder.child.errors.text.contains("unreadable"))
         }
 
-        @Test func `the writes of 1.6.0 take effect when a node returns`() throws {
-            let store = try TemporaryFolder()
-            try StoreFixtureTests.install("1.6.0/store.db", in: store)
+        @Test(arguments: [("1.6.0", false), ("2.0.0", true)])
+        func `kept writes take effect when a node returns`(release: String, hasReport: Bool) throws
+        {
+            let (forwarder, store) = (try forward(from: release), try TemporaryFolder())
+            func exchange(_ request: String) throws -> HTTPReply {
+                try HTTPClient(port: forwarder.port).exchange(request)
+            }
+            try StoreFixtureTests.install("\(release)/store.db", in: store)
             let node = try NodeProcess(
                 NodeProcess.foreignProtocols,
                 flags: ["--store", store.path, "--listen", nodePort.address])
@@ -79,7 +84,8 @@ extension SideBySideTests {
             let (stock, web) = (try node.hostnames("stock"), try node.hostnames("web"))
             #expect(!stock.contains("a") && stock.contains("b"))
             #expect(!web.contains("plain@127.0.0.1") && web.contains("late@127.0.0.1"))
-            #expect(try node.get("/v1/health/checks/web").text.contains("late-ttl"))
+            let checks = try node.get("/v1/health/checks/web").text
+            #expect(checks.contains("late-ttl") && checks.contains("late-report") == hasReport)
             #expect(try Set(node.hostnames("orders")) == ["up", "overridden"])
             #expect(try node.get(NodeProcess.fetch("stock")).text.contains("127.0.1.2:9100"))
             withExtendedLifetime(store) {}
