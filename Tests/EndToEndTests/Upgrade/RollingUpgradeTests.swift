@@ -73,9 +73,13 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
             let node = try group.start(index, program: program)
             #expect(eventually { workload.lists(from: port) > lists })
             #expect(!node.child.errors.text.contains("store has a problem"))
-            let check = ["upgrade-check", "--count", "3"]
+            // The operator's machine is upgraded last, and goes back last.
+            let check = ["upgrade-check", "--count", "3", "--server", node.clientAddress]
+            let command = program == nil ? released : nil
             #expect(
-                try eventually(within: 20) { try Command.run(check, node).code == 0 })
+                try eventually(within: 20) {
+                    try FinishedCommand(check, program: command).code == 0
+                })
             try standing.expect(at: group.nodes)
             try write()
             try expectRest(group)
@@ -86,6 +90,40 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         for index in 0..<3 { try restart(index, program: released) }
         #expect(workload.faults == [])
         #expect(workload.renewals > 1_000)
+    }
+
+    @Test func `a cluster from init goes there and back`() throws {
+        let cluster = try ReleasedCluster("2.0.0")
+        for machine in ReleasedCluster.machines { try cluster.start(machine, program: released) }
+        try cluster.checkReplication(of: "shop.first")
+        for (round, program) in [nil, released].enumerated() {
+            for (index, machine) in ReleasedCluster.machines.enumerated() {
+                try cluster.start(machine, program: program)
+                try cluster.checkReplication(of: "shop.app\(round)\(index)")
+                #expect(try cluster.run("fetch shop.first", at: machine).output.contains(machine))
+            }
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func `forward of either release bridges a change of its node`(isReleased: Bool) throws {
+        let group = try startGroup(["sh001"])
+        let forwarder = try ForwarderProcess(
+            to: [group.seats[0].address], flags: ["--state", folder.path(of: "state")],
+            program: isReleased ? released : nil)
+        let client = try HTTPClient(port: forwarder.port)
+        for host in ["a", "b", "c"] { #expect(try group[0].register(host).code == 0) }
+        for (host, program) in [("a", nil), ("b", released)] {
+            let (fetch, hosts) = (NodeProcess.fetch("demo.app"), try group[0].hostnames())
+            #expect(try client.exchange(HTTPRequest.get(fetch)).code == 0)
+            #expect(try group[0].stop() == .exited(0))
+            #expect(try client.exchange(HTTPRequest.get(fetch)).json["data"].hostnames == hosts)
+            let cancel = HTTPRequest.post("/discovery/cancel", Form.key(host))
+            #expect(try client.exchange(cancel).code == 0)
+            try group.start(0, program: program)
+            try expect(group) { try $0.hostnames() == hosts.filter { $0 != host } }
+        }
+        withExtendedLifetime(forwarder) {}
     }
 
     @Test func `the release shows critical and permanent instances`() throws {

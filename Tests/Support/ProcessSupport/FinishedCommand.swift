@@ -6,8 +6,9 @@ struct FinishedCommand {
     let output: String
     let errors: String
 
-    init(_ words: [String], _ environment: [String: String] = [:]) throws {
-        let child = try ChildProcess(ChildProcess.discovery(), words, environment: environment)
+    init(_ words: [String], _ environment: [String: String] = [:], program: String? = nil) throws {
+        let child = try ChildProcess(
+            program ?? ChildProcess.discovery(), words, environment: environment)
         guard case .exited(let code) = child.waitForEnd(within: 20) else {
             throw Failure("it does not end: \(words)")
         }

@@ -8,10 +8,10 @@ struct ForwarderProcess {
 
     init(
         to nodes: [String], listen: String = "127.0.0.1:0", flags: [String] = [],
-        environment: [String: String] = [:]
+        environment: [String: String] = [:], program: String? = nil
     ) throws {
         child = try ChildProcess(
-            try ChildProcess.discovery(),
+            try program ?? ChildProcess.discovery(),
             ["forward", "--listen", listen, "--server", nodes.joined(separator: ",")] + flags,
             environment: environment)
         let begin = "forwarding 127.0.0.1:"
