@@ -194,15 +194,4 @@ final class NodeProcess {
         child.send(signal)
         return child.waitForEnd(within: seconds)
     }
-
-    /// Processor time that it used so far, user and system, in milliseconds.
-    func processorMilliseconds() throws -> Int {
-        let text = try String(contentsOfFile: "/proc/\(child.id)/stat", encoding: .utf8)
-        // The name in parentheses may hold spaces; behind it the 12th and the 13th field count.
-        let fields = text.drop { $0 != ")" }.split(separator: " ")
-        guard fields.count > 13, let user = Int(fields[12]), let system = Int(fields[13]) else {
-            throw Failure("unreadable: \(text)")
-        }
-        return (user + system) * 1000 / Int(sysconf(Int32(_SC_CLK_TCK)))
-    }
 }
