@@ -1,13 +1,31 @@
 import collections
 import os
+import shutil
+import tempfile
+from pathlib import Path
 
 import pytest
 
-from support import NameServer, Programs
+from harness import Node, Programs, Site, new_bridge
+from harness.names import NameServer
+
+
+def pytest_runtest_setup(item):
+    for mark in item.iter_markers("needs"):
+        if not all(map(shutil.which, mark.args)):
+            pytest.skip(f"needs {mark.args}")
+
+
+def pytest_collection_modifyitems(items):
+    """The longest tests begin first, so that the run does not end with one of them alone."""
+    items.sort(key=lambda item: -sum(mark.args[0] for mark in item.iter_markers("long")))
 
 
 def pytest_terminal_summary(terminalreporter):
     """Nobody reads the log of a green run, so GitHub gets an annotation for skipped tests."""
+    for report in terminalreporter.stats.get("passed", []):
+        for _, measured in report.user_properties:
+            terminalreporter.write_line(measured)
     if not os.environ.get("GITHUB_ACTIONS"):
         return
     skipped = terminalreporter.stats.get("skipped", [])
@@ -15,11 +33,29 @@ def pytest_terminal_summary(terminalreporter):
         terminalreporter.write_line(f"::warning title=Skipped tests::{reason} (tests: {count})")
 
 
+@pytest.fixture(scope="session", autouse=True)
+def network():
+    """Each worker has its own ports and hosts."""
+    new_bridge()
+
+
 @pytest.fixture
 def programs():
-    programs = Programs()
-    yield programs
-    programs.close()
+    with tempfile.TemporaryDirectory() as folder:
+        programs = Programs(Path(folder))
+        yield programs
+        programs.close()
+
+
+@pytest.fixture
+def node(request, programs):
+    """Has the `SETTINGS` of the test's file, if that has any."""
+    return Node(programs, getattr(request.module, "SETTINGS", "")).start()
+
+
+@pytest.fixture
+def site(programs, tmp_path):
+    return Site(programs, tmp_path)
 
 
 @pytest.fixture

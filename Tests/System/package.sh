@@ -64,4 +64,4 @@ chroot "$root" groupdel discovery-tls
 rm -rf "$root/var/lib/discovery" "$root/discovery.deb"
 umount "$root/proc"
 SYSTEMD_ROOT=$root PACKAGE=$PWD/$package DISCOVERY_PROGRAM=/usr/bin/discovery \
-    Tests/System/Interop/run.sh under_systemd.py
+    Tests/System/Interop/run.sh -n 0 under_systemd.py

@@ -1,13 +1,12 @@
 """What an operator waits for at a node with a million instances in 50,000 apps."""
 import json
 import statistics
-import subprocess
 import time
 import urllib.parse
 from collections.abc import Callable
 
-from network import LIBC, NEW_NETWORK, checked
-from testbed import ADMIN_PORT_OFFSET, Node, Testbed, seconds_until
+from harness import run
+from testbed import Testbed
 
 COUNT = 1_000_000
 APP_SIZE = 20
@@ -22,25 +21,6 @@ def address(number: int) -> str:
 def registration(number: int) -> str:
     return (f"zone=a&env=prod&appid=platform.api-{number // APP_SIZE}&hostname=api-{number:07x}"
             f"&status=1&version=2.1.0&addrs=grpc://{address(number)}&metadata={METADATA}")
-
-
-def launch(bed: Testbed, node: Node) -> None:
-    """A lone node, whose leases outlast the scenario."""
-    settings = bed.folder / "dashboard.toml"
-    settings.write_text("\n".join([
-        'env = { zone = "a", host = "a0", DeployEnv = "prod" }',
-        f'httpServer = {{ addr = "127.0.0.1:{node.port}", loops = 1 }}',
-        f'admin.listen = "127.0.0.1:{node.port + ADMIN_PORT_OFFSET}"',
-        f'store.folder = "{bed.folder / node.name}"',
-        "registry.lease_seconds = 1800",
-        "limits.memory_megabytes = 4096",
-    ]))
-    checked(LIBC.setns(node.namespace, NEW_NETWORK))
-    subprocess.Popen(
-        ["setpriv", "--pdeathsig", "KILL", bed.program, "serve", "--config", str(settings)],
-        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    if seconds_until(lambda: node.metric("instances") == 1, 60) > 60:
-        raise RuntimeError("the node has not started")
 
 
 def milliseconds(ask: Callable[[int], str], expected: str) -> float:
@@ -61,19 +41,19 @@ def milliseconds(ask: Callable[[int], str], expected: str) -> float:
 
 def dashboard(bed: Testbed) -> dict[str, float]:
     node, wanted = bed.near[0], COUNT // 2
-    launch(bed, node)
+    # The node is alone, and its leases outlast the scenario.
+    node.file.write_text("registry.lease_seconds = 1800\nlimits.memory_megabytes = 4096")
+    node.start()
     node.post_all("register", [registration(number) for number in range(COUNT)])
     apps, hostname = COUNT // APP_SIZE, f"api-{wanted:07x}"
 
     def page(target: str, expected: str) -> float:
-        return milliseconds(
-            lambda _: node.request("GET", f"/ui/{target}", ADMIN_PORT_OFFSET), expected)
+        return milliseconds(lambda _: node.admin.get(f"/ui/{target}"), expected)
 
     def fetch(turn: int) -> str:
         """Asks for another address each time, because the node keeps the last response."""
-        return subprocess.check_output(
-            [bed.program, "fetch", "--address", address(wanted + turn), "--env", "prod",
-             "--server", f"127.0.0.1:{node.port}"], text=True)
+        return run(bed.program, "fetch", "--address", address(wanted + turn), "--env", "prod",
+                   "--server", node)
 
     return {
         "ms for the overview of a million instances": page("overview", f'"apps":{apps}'),

@@ -6,7 +6,7 @@ import time
 import urllib.parse
 from collections.abc import Sequence
 
-from testbed import Node
+from testbed import Member
 
 TEAMS = ("account", "billing", "catalog", "growth", "media", "platform", "search", "shipping")
 ROLES = ("api", "cache", "gateway", "indexer", "ledger", "notifier", "scheduler", "worker")
@@ -15,7 +15,7 @@ HEARTBEAT_SECONDS = 30
 
 
 class Fleet:
-    def __init__(self, nodes: Sequence[Node], count: int, seed: int = 0) -> None:
+    def __init__(self, nodes: Sequence[Member], count: int, seed: int = 0) -> None:
         draw = random.Random(seed)
         self.nodes = nodes
         pods: list[tuple[dict[str, str], dict[str, str]]] = []

@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from fleet import Fleet
-from network import LIBC, NEW_NETWORK, checked, command
-from slow_link import FORK, SET_PARENT_DEATH_SIGNAL, Quality
-from testbed import SERVICES, Node, Testbed, seconds_until
+from harness import command, enter, ip
+from harness.slow_link import FORK, SET_PARENT_DEATH_SIGNAL, Quality
+from testbed import SERVICES, Member, Testbed, seconds_until
 
 APP_SIZE = 20
 PORTS = range(8000, 8020)
@@ -69,10 +69,10 @@ def serve() -> None:
                     pass
 
 
-def set_up(bed: Testbed, nodes: Sequence[Node], count: int) -> None:
+def set_up(bed: Testbed, nodes: Sequence[Member], count: int) -> None:
     """The services are in the namespace of the near zone."""
-    checked(LIBC.setns(bed.near[0].namespace, NEW_NETWORK))
-    command("ip", "route", "add", "local", SERVICES, "dev", "lo")
+    enter(bed.near[0].namespace)
+    ip(f"route add local {SERVICES} dev lo")
     FORK.Process(target=serve, daemon=True).start()
     bed.start(nodes)
     forms = [registration(number) for number in range(count)]
@@ -82,7 +82,7 @@ def set_up(bed: Testbed, nodes: Sequence[Node], count: int) -> None:
 
 
 def begin_outage(bed: Testbed) -> None:
-    checked(LIBC.setns(bed.near[0].namespace, NEW_NETWORK))
+    enter(bed.near[0].namespace)
     command("nft", "-f", "-", script=f"""
         table ip outage {{
             chain faults {{
@@ -94,14 +94,13 @@ def begin_outage(bed: Testbed) -> None:
         """)
 
 
-def unlisted(node: Node, count: int) -> set[int]:
+def unlisted(node: Member, count: int) -> set[int]:
     """The numbers of the instances that consumers do not get. A healthy one is an error."""
     time.sleep(0.5)
-    apps = [f"appid={app(number)}" for number in range(0, count, APP_SIZE)]
+    apps = [app(number) for number in range(0, count, APP_SIZE)]
     found: set[int] = set()
     for first in range(0, len(apps), 200):
-        target = "/discovery/fetchs?env=prod&status=2&" + "&".join(apps[first:first + 200])
-        for one in json.loads(node.request("GET", target))["data"].values():
+        for one in node.read("fetchs", status=2, appid=apps[first:first + 200]).values():
             found.update(int(instance["hostname"].removeprefix("pod-"))
                          for zone in one["instances"].values() for instance in zone)
     if healthy := [number for number in found if number % 10 != 0 and number != 5]:

@@ -15,8 +15,8 @@ from pathlib import Path
 
 from dashboard import dashboard
 from fleet import HEARTBEAT_SECONDS, Fleet
+from harness.slow_link import FORK, Quality
 from outage import outage, outage_link
-from slow_link import FORK, Quality
 from testbed import PERFECT, Testbed, seconds_until
 
 Figures = dict[str, float]
@@ -66,19 +66,19 @@ def burst(bed: Testbed) -> Figures:
     deploy, near, far = Fleet(bed.near, 6_000, seed=1), bed.near[0], bed.far[0]
 
     def is_out(key: dict[str, str]) -> bool:
-        return key["hostname"] not in str(far.call("GET", "fetch", appid=key["appid"], status="1"))
+        return key["hostname"] not in str(far.read("fetch", appid=key["appid"], status="1"))
 
     begin = time.monotonic()
     deploy.register()
     with ThreadPoolExecutor(6) as pool:
         actions = [
-            pool.submit(near.call, "POST", "split", appid=drained["appid"], shares="3.0=0",
+            pool.submit(near.write, "split", appid=drained["appid"], shares="3.0=0",
                         force="true"),
-            pool.submit(near.call, "POST", "drain", **drained, seconds="600", reason="benchmark"),
-            pool.submit(near.call, "POST", "cancel", **removed)]
+            pool.submit(near.write, "drain", **drained, seconds="600", reason="benchmark"),
+            pool.submit(near.write, "cancel", **removed)]
         waits = {
             "a rollback": pool.submit(
-                seconds_until, lambda: bool(far.call("GET", "orders")["orders"]), 60),
+                seconds_until, lambda: bool(far.read("orders")["orders"]), 60),
             "a drain": pool.submit(seconds_until, lambda: is_out(drained), 60),
             "a deregistration": pool.submit(seconds_until, lambda: is_out(removed), 60)}
         spent = time.monotonic() - begin + seconds_until(lambda: holds(bed, 6_099), LIMIT_SECONDS)
@@ -95,15 +95,15 @@ def release(bed: Testbed) -> Figures:
                 f"&version={version}&addrs=http://10.200.0.1:80" for number in range(20)]
 
     def has_moved() -> bool:
-        listed = far.call("GET", "fetch", appid="web", status="1")["instances"].get("a", [])
+        listed = far.read("fetch", appid="web", status="1")["instances"].get("a", [])
         lengths.append(len(listed))
         return [each["version"] for each in listed] == ["2"] * 20
 
     near, far, lengths = bed.near[0], bed.far[0], list[int]()
     bed.start([near, far])
     near.post_all("register", app(1))
-    near.call("POST", "split", appid="web", shares="2=0", force="true")
-    if seconds_until(lambda: holds(bed, 20) and bool(far.call("GET", "orders")["orders"]), 60) > 60:
+    near.write("split", appid="web", shares="2=0", force="true")
+    if seconds_until(lambda: holds(bed, 20) and bool(far.read("orders")["orders"]), 60) > 60:
         raise RuntimeError("the old version has not crossed a perfect link")
     bed.link.change(Quality(200, 0, 0.2))
     others = Fleet([near], 6_000).registrations
@@ -112,7 +112,7 @@ def release(bed: Testbed) -> Figures:
         near.post_all("register", [form])
     begin = time.monotonic()
     with ThreadPoolExecutor(1) as pool:
-        split = pool.submit(near.call, "POST", "split", appid="web", shares="2=100", force="true")
+        split = pool.submit(near.write, "split", appid="web", shares="2=100", force="true")
         spent = time.monotonic() - begin + seconds_until(has_moved, 60)
     split.result()
     return {"seconds for a release of 20 instances among 6,000 others, 200/0/0.2": spent,
@@ -154,9 +154,9 @@ def starved(bed: Testbed) -> Figures:
     key = populate(bed, 20_000, Quality(300, 0, 0.032)).keys[0]
     time.sleep(LIMIT_SECONDS)
     begin, far = time.monotonic(), bed.far[0]
-    bed.near[0].call("POST", "drain", **key, seconds="600", reason="benchmark")
+    bed.near[0].write("drain", **key, seconds="600", reason="benchmark")
     spent = time.monotonic() - begin + seconds_until(
-        lambda: key["hostname"] in str(far.call("GET", "drains")), 30)
+        lambda: key["hostname"] in str(far.read("drains")), 30)
     return {"seconds for a drain, 20,000 instances, 300/0/0.032": spent,
             "healthy instances that are evicted there": far.metric("evicted_total"),
             "healthy instances that are unknown there":
@@ -168,15 +168,15 @@ def status(bed: Testbed) -> Figures:
     fleet = populate(bed, 100_000, PERFECT)
     node = bed.near[0]
     address = urllib.parse.urlsplit(urllib.parse.parse_qs(fleet.registrations[0])["addrs"][0])
-    commands = {"nothing": ["--version"], "status": ["status", "--server", node.address],
+    commands = {"nothing": ["--version"], "status": ["status", "--server", node.seed],
                 "a search": ["fetch", "--address", address.hostname or "", "--env", "prod",
-                             "--server", node.address]}
+                             "--server", node.seed]}
     figures: Figures = {}
     for name, words in commands.items():
         seconds, delays = [], []
         for seed in range(1, 21):
             # A change keeps the node from repeating its last response.
-            node.call("POST", "set", **fleet.keys[0], metadata=f'{{"round":"{seed}"}}')
+            node.write("set", **fleet.keys[0], metadata=f'{{"round":"{seed}"}}')
             begin = time.monotonic()
             with subprocess.Popen([bed.program, *words], stdout=subprocess.DEVNULL) as command:
                 while command.poll() is None:

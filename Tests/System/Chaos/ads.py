@@ -8,11 +8,10 @@ import queue
 from collections.abc import Iterator
 from functools import partial
 
-from cast import APP, NODE_PORT, ZONES, ip_of
-from clock import STALL
+from cast import APP, ZONES, connect, ip_of
+from harness import NODE_PORT, STALL, Refused
 from history import Reading
 from readers import HOLD, PATIENCE, Reader
-from web import Connection, Refused
 
 PROTOCOL = "ads"
 METHOD = "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"
@@ -67,7 +66,7 @@ class StreamReader:
     def __init__(self, reader: Reader) -> None:
         self.reader, self.clock = reader, reader.clock
         self.grpc = importlib.import_module("grpc")
-        self.connection = Connection(reader.node, PATIENCE)
+        self.connection = connect(reader.node, PATIENCE)
 
     def follow(self) -> None:
         """A new channel for each stream avoids gRPC's back-off."""
@@ -117,7 +116,7 @@ class StreamReader:
     def is_awake(self) -> bool:
         """The stream of a paused node is silent too."""
         try:
-            self.connection.native("GET", "nodes")
+            self.connection.read("nodes")
         except (OSError, Refused):
             return False
         return True

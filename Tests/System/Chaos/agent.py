@@ -9,12 +9,11 @@ import json
 import socket
 from typing import Any
 
-from cast import NODE_PORT, NODES, SHARED_MACHINES, ip_of, zone_of
-from clock import Clock
+from cast import NODES, SHARED_MACHINES, connect, ip_of, zone_of
+from harness import NODE_PORT, Clock, Forward, Refused, native_target
 from history import Effect, Fault
+from network import Network
 from plan import Plan
-from processes import Launcher
-from web import Connection, Refused, native_path
 
 APP = "behind-agent"
 PORT = 8500
@@ -46,23 +45,21 @@ def id_of(name: str) -> str:
 
 
 class Agent:
-    def __init__(self, launcher: Launcher, clock: Clock, cut: Fault, machine: str,
+    def __init__(self, network: Network, clock: Clock, cut: Fault, machine: str,
                  node: str) -> None:
-        self.network, self.clock, self.cut = launcher.network, clock, cut
+        self.network, self.clock, self.cut = network, clock, cut
         self.machine, self.node = machine, node
         # The ports by Consul's IDs.
         self.wanted: dict[str, int] = {}
         self.listeners: dict[str, socket.socket] = {}
         self.faults: list[str] = []
         self.has_played = False
-        launcher.start(machine, "agent", "forward", "--listen", f"127.0.0.1:{PORT}",
-                       "--server", f"{ip_of(node)}:{NODE_PORT}",
-                       "--state", str(launcher.folder / "agent"))
+        Forward(network.at(machine, "agent"), f"{ip_of(node)}:{NODE_PORT}", "--state",
+                network.programs.new_folder(), address=f"127.0.0.1:{PORT}").launch()
 
     def call(self, method: str, path: str, body: object = None) -> Any:
         with self.network.on(self.machine):
-            return Connection(self.machine, 60, over_loopback=True, port=PORT).json(
-                method, path, body)
+            return connect(self.machine, 60, over_loopback=True, port=PORT).json(method, path, body)
 
     def read(self, app: str = APP) -> set[str] | None:
         try:
@@ -80,8 +77,8 @@ class Agent:
         del self.wanted[name]
 
     def native(self, route: str, name: str, **parameters: object) -> None:
-        path = native_path(route, appid=APP, zone=zone_of(self.machine), hostname=name,
-                           **parameters)
+        path = native_target(
+            route, appid=APP, zone=zone_of(self.machine), hostname=name, **parameters)
         if code := self.call("POST", path)["code"]:
             raise Refused(f"the agent gives {code} to the {route} of {name}")
 
@@ -155,5 +152,5 @@ class Agent:
                        for node in NODES if (held := self.ports(node)) != self.wanted]
 
     def ports(self, node: str, query: str = "") -> dict[str, int]:
-        services = Connection(node, 1).json("GET", f"/v1/health/service/{APP}{query}")
+        services = connect(node, 1).json("GET", f"/v1/health/service/{APP}{query}")
         return {each["Service"]["ID"]: each["Service"]["Port"] for each in services}

@@ -3,18 +3,18 @@ import contextlib
 import itertools
 from functools import partial
 
-from cast import NODES, TARGETS, Target
+from cast import NODES, TARGETS, Target, connect
+from harness import Client, Refused
 from history import Reading
 from operators import Operators
 from readers import PATIENCE
-from web import Connection, Refused
 
 # Seconds between two reads of a node.
 PAUSE = 0.12
 
 
-def balanced(connection: Connection, target: Target) -> frozenset[str]:
-    balance = connection.native("GET", "balance", appid=target.app, zone=target.callers)
+def balanced(connection: Client, target: Target) -> frozenset[str]:
+    balance = connection.read("balance", appid=target.app, zone=target.callers)
     return frozenset(each["addrs"][0].removeprefix("http://")
                      for each in balance["instances"] if each["weight"])
 
@@ -33,7 +33,7 @@ class Callers:
             self.clock.spawn(partial(self.read, node))
 
     def read(self, node: str) -> None:
-        connection = Connection(node, PATIENCE)
+        connection = connect(node, PATIENCE)
         for target in itertools.cycle(TARGETS):
             if not self.clock.sleep(PAUSE):
                 return
@@ -47,4 +47,4 @@ class Callers:
         """The nodes that do not follow the rule of an app which has none of the `dead` machines."""
         return [f"{node} gives the callers of {target.app} {sorted(addresses)}"
                 for target in TARGETS if dead.isdisjoint(target.machines) for node in NODES
-                if (addresses := balanced(Connection(node, 1), target)) != target.usual]
+                if (addresses := balanced(connect(node, 1), target)) != target.usual]

@@ -5,9 +5,9 @@ import random
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from harness import ENV, NODE_PORT, SUBNET, Client
+
 APP = "shop"
-ENV = "dev"
-NODE_PORT = 7171
 DNS_PORT = 8600
 # A host's name begins with its zone.
 ZONES = ("a", "b")
@@ -32,7 +32,6 @@ REFUGE = "fm1"
 MACHINES = (*SHARED_MACHINES, LONE_MACHINE, HEIR_MACHINE, EVACUATED_MACHINE,
             *RACK, *SCALED_DOWN, BYSTANDER, *MUTED, REFUGE)
 HOSTS = NODES + MACHINES
-SUBNET = "10.78.0"
 
 # Seconds, of all checks and heartbeats. They are short so that a round holds many faults.
 INTERVAL = 1
@@ -55,6 +54,13 @@ def within(zone: str, hosts: tuple[str, ...]) -> tuple[str, ...]:
 
 def ip_of(host: str) -> str:
     return f"{SUBNET}.{10 + HOSTS.index(host)}"
+
+
+def connect(node: str, timeout: float, over_loopback: bool = False,
+            port: int = NODE_PORT) -> Client:
+    """Keeps its connection, as an SDK does. Its native calls are about APP unless they say."""
+    ip = "127.0.0.1" if over_loopback else ip_of(node)
+    return Client(f"{ip}:{port}", timeout, keeps=True, appid=APP)
 
 
 class State(enum.Enum):

@@ -6,8 +6,8 @@ import json
 import time
 from typing import Protocol
 
-from cast import APP, FAILURES, INTERVAL, LEASE, LONE_KIND, TIMEOUT, TTL, Instance, ip_of
-from web import Connection, Refused
+from cast import APP, FAILURES, INTERVAL, LEASE, LONE_KIND, TIMEOUT, TTL, Instance, connect, ip_of
+from harness import Refused, eureka_instance
 
 
 class Client(Protocol):
@@ -31,7 +31,7 @@ def declared_check(instance: Instance, port: int) -> str:
 
 class Native:
     def __init__(self, instance: Instance, node: str) -> None:
-        self.instance, self.connection = instance, Connection(node, TIMEOUT)
+        self.instance, self.connection = instance, connect(node, TIMEOUT)
         self.key = {"appid": instance.app, "zone": instance.zone, "hostname": instance.name}
 
     def register(self, port: int) -> None:
@@ -42,28 +42,28 @@ class Native:
             metadata["discovery.check"] = declared_check(instance, port)
         if instance.remove_after:
             metadata["discovery.remove_after"] = f"{instance.remove_after}s"
-        self.connection.native(
-            "POST", "register", **self.key, status=1, addrs=f"http://{instance.address(port)}",
+        self.connection.write(
+            "register", **self.key, status=1, addrs=f"http://{instance.address(port)}",
             metadata=json.dumps(metadata))
 
     def beat(self, port: int) -> None:
         try:
-            self.connection.native("POST", "renew", **self.key)
+            self.connection.write("renew", **self.key)
         except Refused:
             self.register(port)
 
     def deregister(self) -> None:
-        self.connection.native("POST", "cancel", **self.key)
+        self.connection.write("cancel", **self.key)
 
     def hold(self, is_on: bool) -> None:
-        self.connection.native("POST", "set", **self.key, status=2 if is_on else 1)
+        self.connection.write("set", **self.key, status=2 if is_on else 1)
 
 
 class Consul:
     """Like most of Consul's clients, it does not register again when a heartbeat is refused."""
 
     def __init__(self, instance: Instance, node: str) -> None:
-        self.instance, self.connection = instance, Connection(node, TIMEOUT)
+        self.instance, self.connection = instance, connect(node, TIMEOUT)
 
     def check(self, port: int) -> dict[str, str]:
         instance = self.instance
@@ -75,9 +75,8 @@ class Consul:
         return check
 
     def register(self, port: int) -> None:
-        self.connection.json("PUT", "/v1/agent/service/register", {
-            "ID": self.instance.name, "Name": self.instance.app,
-            "Address": ip_of(self.instance.machine), "Port": port, "Check": self.check(port)})
+        self.connection.add_service(ID=self.instance.name, Name=self.instance.app, Port=port,
+                                    Address=ip_of(self.instance.machine), Check=self.check(port))
 
     def beat(self, port: int) -> None:
         self.connection.json("PUT", f"/v1/agent/check/pass/service:{self.instance.name}")
@@ -107,18 +106,16 @@ class Eureka:
     dirty_since: dict[str, int] = {}
 
     def __init__(self, instance: Instance, node: str) -> None:
-        self.instance, self.connection = instance, Connection(node, TIMEOUT)
+        self.instance, self.connection = instance, connect(node, TIMEOUT)
 
     def dirty(self, port: int) -> int:
         return self.dirty_since.setdefault(self.instance.address(port), int(time.time() * 1000))
 
     def register(self, port: int) -> None:
-        ip = ip_of(self.instance.machine)
-        self.connection.json("POST", f"/eureka/apps/{APP.upper()}", {"instance": {
-            "instanceId": self.instance.name, "app": APP.upper(), "hostName": ip, "ipAddr": ip,
-            "status": "UP", "port": {"$": port, "@enabled": "true"}, "vipAddress": APP,
-            "dataCenterInfo": {"name": "MyOwn"}, "lastDirtyTimestamp": str(self.dirty(port)),
-            "leaseInfo": {"renewalIntervalInSecs": INTERVAL, "durationInSecs": LEASE}}})
+        self.connection.add_eureka(eureka_instance(
+            APP.upper(), self.instance.name, ip_of(self.instance.machine), port, vipAddress=APP,
+            lastDirtyTimestamp=str(self.dirty(port)),
+            leaseInfo={"renewalIntervalInSecs": INTERVAL, "durationInSecs": LEASE}))
 
     def renew(self, port: int) -> None:
         self.connection.json("PUT", f"/eureka/apps/{APP.upper()}/{self.instance.name}"

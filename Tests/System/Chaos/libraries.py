@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import clients
-from cast import APP, INTERVAL, LEASE, NODE_PORT, TIMEOUT, Instance, ip_of
-from web import Connection, Refused
+from cast import APP, INTERVAL, LEASE, TIMEOUT, Instance, ip_of
+from harness import NODE_PORT, Client, Refused
 
 
 class Consul(clients.Consul):
@@ -42,14 +42,14 @@ class Consul(clients.Consul):
                 raise Refused("heartbeat: 404")
 
 
-CONNECTION: contextvars.ContextVar[Connection] = contextvars.ContextVar("connection")
+CONNECTION: contextvars.ContextVar[Client] = contextvars.ContextVar("connection")
 
 
 async def urlopen(request: Any, data: bytes | None = None, timeout: float = 0) -> None:
     """Stands in for the library's transport, which loads all TLS roots for every request."""
     url = urllib.parse.urlsplit(request.url)
-    CONNECTION.get().send(
-        request.method, url._replace(scheme="", netloc="").geturl(), data,
+    CONNECTION.get().call(
+        request.method, url._replace(scheme="", netloc="").geturl(), data and data.decode(),
         {**request.headers, "Connection": "close"})
 
 

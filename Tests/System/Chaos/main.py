@@ -59,7 +59,7 @@ def explain(stage: Stage, history: History, outcome: Outcome) -> None:
              report.story(history, instance, stage.events(name)))
     if outcome.errors:
         show("errors", outcome.errors)
-        for log in (stage.launcher.folder / f"{node}.log" for node in NODES):
+        for log in (stage.network.programs.folder / f"{node}.log" for node in NODES):
             if log.exists():
                 show(f"end of {log.name}", log.read_text(errors="replace").splitlines()[-8:])
 
@@ -68,7 +68,7 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
     # Ctrl-C reaches this process too. It waits for its parent, so that it is told to end once.
     for number in (signal.SIGINT, signal.SIGHUP):
         signal.signal(number, lambda *_: None)
-    stage, outcome = Stage(plan, os.environ["DISCOVERY_PROGRAM"], folder), Outcome()
+    stage, outcome = Stage(plan, folder), Outcome()
     try:
         try:
             stage.set_up(LIBRARY_CLIENTS if os.environ.get("INTEROP_TOOLS") else OWN_CLIENTS,
@@ -91,7 +91,7 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
             zero = time.strftime("%H:%M:%S", time.gmtime(stage.wall_zero))
             print(f"logs are in {keep}; second 0 was {zero}.{int(stage.wall_zero % 1 * 10)} UTC")
     finally:
-        stage.launcher.close()
+        stage.network.programs.close()
     pipe.send(outcome)
 
 

@@ -8,15 +8,14 @@ them healthy and keeps changing their metadata, so that the mirror rewrites thei
 import contextlib
 import itertools
 import json
-import socket
-import subprocess
 from functools import partial
 
-from cast import ENV, NODES, SHARED_MACHINES, ZONES, ip_of
-from clock import Clock
+from cast import NODES, SHARED_MACHINES, ZONES, connect, ip_of
+from harness import (
+    DISCOVERY, ENV, Clock, Process, Refused, Request, Response, StandIn, eureka_instance)
+from network import Network
 from operators import Operators
-from processes import Launcher, addresses
-from web import Connection, Refused
+from processes import addresses
 
 APP = "mirrored"
 MACHINE = SHARED_MACHINES[1]
@@ -39,8 +38,8 @@ def write(node: str, route: str, port: int) -> None:
     metadata = {"discovery.lease": "permanent"}
     if port == FAILING:
         metadata["discovery.check"] = "tcp interval=1s timeout=1s initial=critical"
-    Connection(node, 1).native(
-        "POST", route, appid=APP, zone=ZONES[0], hostname=f"own-{port}", status=1,
+    connect(node, 1).write(
+        route, appid=APP, zone=ZONES[0], hostname=f"own-{port}", status=1,
         addrs=f"http://{host_of(port)}:{port}", metadata=json.dumps(metadata))
 
 
@@ -57,21 +56,19 @@ def register_beside(operators: Operators) -> list[str]:
 
 
 class Mirror:
-    def __init__(self, launcher: Launcher, clock: Clock) -> None:
-        self.launcher, self.clock = launcher, clock
+    def __init__(self, network: Network, clock: Clock) -> None:
+        self.network, self.clock = network, clock
         self.version, self.is_changing, self.steps = len(STEADY + BESIDE) + 2, False, 0
         self.kept_out = BESIDE
-        with launcher.network.on(MACHINE):
-            self.listener = socket.create_server(("127.0.0.1", 0))
-        clock.spawn(self.accept)
+        with network.on(MACHINE):
+            self.source = StandIn(self.respond)
         self.process = self.launch()
 
-    def launch(self) -> subprocess.Popen[bytes]:
+    def launch(self) -> Process:
         nodes = [address for zone in ZONES for address in addresses(zone)]
         first = self.steps % len(nodes)
-        return self.launcher.start(
-            MACHINE, "mirror", "mirror", "eureka",
-            f"http://127.0.0.1:{self.listener.getsockname()[1]}", "--env", ENV, "--zone", ZONES[0],
+        return self.network.at(MACHINE, "mirror").start(
+            DISCOVERY, "mirror", "eureka", self.source.url, "--env", ENV, "--zone", ZONES[0],
             "--server", ",".join(nodes[first:] + nodes[:first]), "--keep-missing", KEEP_MISSING)
 
     def step(self) -> None:
@@ -117,30 +114,20 @@ class Mirror:
     def ports(self, version: int) -> list[int]:
         return [*STEADY, *BESIDE, 100 + version][:version % RESTART_PERIOD]
 
-    def applications(self, is_delta: bool) -> object:
+    def respond(self, request: Request) -> Response:
         """A delta has the removals since the last restart."""
-        version = self.version
+        version, is_delta = self.version, "/delta" in request.path
         removed = range(100 + version - version % RESTART_PERIOD, 100 + version)
-        return {"applications": {"apps__hashcode": str(version), "application": [{
-            "name": APP, "instance": [{
-                "instanceId": f"i{port}", "app": APP, "hostName": host_of(port), "status": "UP",
-                "ipAddr": host_of(port), "port": {"$": port}, "dataCenterInfo": {"name": "MyOwn"},
-                "metadata": {"revision": str(version)} if port in BESIDE else {},
-                "actionType": "DELETED" if is_delta else "ADDED",
-            } for port in (removed if is_delta else self.ports(version))]}]}}
-
-    def accept(self) -> None:
-        while True:
-            self.clock.spawn(partial(self.answer, self.listener.accept()[0]))
-
-    def answer(self, connection: socket.socket) -> None:
-        with connection, contextlib.suppress(OSError):
-            body = self.applications(is_delta=b"/delta" in connection.recv(4096))
-            connection.sendall(
-                b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + json.dumps(body).encode())
+        instances = [eureka_instance(
+            APP, f"i{port}", host_of(port), port, actionType="DELETED" if is_delta else "ADDED",
+            metadata={"revision": str(version)} if port in BESIDE else {})
+            for port in (removed if is_delta else self.ports(version))]
+        return Response(200, json.dumps({"applications": {
+            "apps__hashcode": str(version),
+            "application": [{"name": APP, "instance": instances}]}}))
 
     def listed(self, node: str) -> list[int]:
-        zones = Connection(node, 1).native("GET", "fetchs", appid=APP, status=1).get(APP, {})
+        zones = connect(node, 1).read("fetchs", appid=APP, status=1).get(APP, {})
         return sorted(int(each["addrs"][0].rsplit(":", 1)[1])
                       for each in itertools.chain(*zones.get("instances", {}).values()))
 

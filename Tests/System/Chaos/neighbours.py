@@ -2,10 +2,10 @@
 import contextlib
 import socket
 
-from cast import NODES, SHARED_MACHINES, TOMBSTONES_MAX, ZONES, ip_of
+from cast import NODES, SHARED_MACHINES, TOMBSTONES_MAX, ZONES, connect, ip_of
+from harness import Refused
 from network import Network
 from stores import differing, write
-from web import Connection, Refused
 
 LOAD = {"env": "bench-1", "zone": ZONES[0]}
 ABANDONED = [{**LOAD, "hostname": f"load-{number}"} for number in range(40)]
@@ -23,15 +23,14 @@ class Neighbours:
 
     def set_up(self) -> list[str]:
         for key in ABANDONED:
-            Connection(NODES[0], 5).native(
-                "POST", "register", **key, status=1, addrs="http://load.invalid:80")
+            connect(NODES[0], 5).write("register", **key, status=1, addrs="http://load.invalid:80")
         self.register_twin(ORIGINAL)
         return write(NODES[0], "register", DEAD_APP, "dead", lease="5s")
 
     def register_twin(self, machine: str) -> None:
         with self.network.on(machine):
-            Connection(NODES[0], 5).native(
-                "POST", "register", **TWIN, status=1, addrs=f"tcp://{ip_of(machine)}:{TWIN_PORT}",
+            connect(NODES[0], 5).write(
+                "register", **TWIN, status=1, addrs=f"tcp://{ip_of(machine)}:{TWIN_PORT}",
                 metadata='{"discovery.lease": "1h"}')
 
     def crash(self) -> None:
@@ -44,7 +43,7 @@ class Neighbours:
         """The clone renews at another node than the one that has taken the registration."""
         with self.network.on(CLONE):
             try:
-                Connection(NODES[1], 5).native("POST", "renew", **TWIN)
+                connect(NODES[1], 5).write("renew", **TWIN)
             except Refused:
                 return []
         return [f"{NODES[1]} renews a crashed machine for its clone"]
@@ -54,14 +53,14 @@ class Neighbours:
 
     def churn(self) -> list[str]:
         """The round then runs with full tables, where only these tombstones may give way."""
-        connection = Connection(NODES[0], 5)
+        connection = connect(NODES[0], 5)
         for number in range(TOMBSTONES_MAX):
             key = {**LOAD, "hostname": f"churn-{number}"}
-            connection.native("POST", "register", **key, status=1, addrs="http://load.invalid:80")
-            connection.native("POST", "cancel", **key)
+            connection.write("register", **key, status=1, addrs="http://load.invalid:80")
+            connection.write("cancel", **key)
         return []
 
     def clean_up(self) -> None:
         for key in [*ABANDONED, TWIN]:
             with contextlib.suppress(Refused):
-                Connection(NODES[0], 5).native("POST", "cancel", **key)
+                connect(NODES[0], 5).write("cancel", **key)

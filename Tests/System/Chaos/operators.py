@@ -6,11 +6,10 @@ import urllib.parse
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from cast import ENV, NODES, Instance, ip_of
-from clock import Clock
+from cast import NODES, Instance, connect, ip_of
+from harness import ENV, Clock, Refused
 from history import History, Order
 from network import Network
-from web import Connection, Refused
 
 # No reader follows this app, so its schedule changes no list that is judged.
 SCHEDULED_APP = "scheduled"
@@ -47,7 +46,7 @@ class Operators:
             node = next(nodes)
             try:
                 with self.network.on(node):
-                    reply = Connection(node, 3, over_loopback=True).json("POST", path)
+                    reply = connect(node, 3, over_loopback=True).json("POST", path)
             except (OSError, Refused):
                 reply = {"code": None}
             if reply["code"] == -400:
@@ -66,7 +65,7 @@ class Operators:
     def orders(self, node: str, form: Mapping[str, str]) -> list[dict[str, Any]] | None:
         """The orders about the form's app, zone or machine. None if the node does not answer."""
         try:
-            reply = Connection(node, 1).json("GET", "/discovery/orders")
+            reply = connect(node, 1).json("GET", "/discovery/orders")
         except (OSError, Refused):
             return None
         return [order for order in reply["data"]["orders"]

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from cast import (
     BYSTANDER, CONSUL_REMOVE_AFTER, HOSTS, LEVERS, LONE_MACHINE, MACHINES, MUTED, NODES, RACK,
     SCALED_DOWN, ZONES, Instance, State, draw_instances, within)
+from harness.slow_link import Quality
 from history import DEFECTS, Effect, Fault, Link
-from slow_link import Quality
 
 # Seconds without faults of nodes or links: first, between episodes, and last. Each is longer
 # than the deadlines that are judged in it.

@@ -4,11 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from cast import NODES, ip_of
-from clock import Clock
+from cast import NODES, connect, ip_of
+from harness import Client, Clock, Refused
 from history import Effect, Fault, History
 from rivals import STRANGER
-from web import Connection, Refused
 
 LOST = ("peer_unreachable", "peer_unsteady")
 # For each fault, the seconds within which it must appear, and the kinds that show it.
@@ -63,17 +62,17 @@ class Problems:
 
     def play(self) -> None:
         for node in NODES:
-            self.clock.spawn(partial(self.read, Connection(node, 1)))
+            self.clock.spawn(partial(self.read, connect(node, 1)))
 
-    def read(self, connection: Connection) -> None:
+    def read(self, connection: Client) -> None:
         while self.clock.sleep(1):
             with contextlib.suppress(OSError, Refused):
-                for each in connection.native("GET", "status")["problems"]:
+                for each in connection.read("status")["problems"]:
                     self.sightings.append(Sighting(self.clock.now(), each["kind"], each["subject"]))
 
     def remaining(self, excused: Sequence[str]) -> list[str]:
         """What the nodes still report of nodes, apart from the stranger."""
         return [f"{node}: {each['text']}" for node in NODES
-                for each in Connection(node, 1).native("GET", "status")["problems"]
+                for each in connect(node, 1).read("status")["problems"]
                 if each["kind"] not in (*ABOUT_APPS, *excused)
                 and f"refuses {ip_of(STRANGER)} as a node" not in each["text"]]

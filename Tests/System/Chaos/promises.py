@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cast import (
-    BYSTANDER, FAILURES, INTERVAL, LEASE, MUTED, NODES, RACK, SCALED_DOWN, TIMEOUT, TTL,
-    Kind, Lever, State, Target, within, zone_of)
+    BYSTANDER, FAILURES, INTERVAL, LEASE, MUTED, NODES, RACK, SCALED_DOWN, TIMEOUT, TTL, Kind,
+    Lever, State, Target, within, zone_of)
 from history import EDGE, KEEPING_OUT, Effect, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 from truth import STORE_RETRY, Cluster, Life, during, surely_during

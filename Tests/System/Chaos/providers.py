@@ -8,12 +8,11 @@ from functools import partial
 
 import clients
 import libraries
-from cast import APP, ENV, INTERVAL, NODES, Instance, State, within
-from clock import Clock
+from cast import APP, INTERVAL, NODES, Instance, State, within
+from harness import DISCOVERY, ENV, Clock, Refused
 from history import Beat, Effect, History, Order, Reply, Write
 from network import Network
-from processes import Launcher, addresses
-from web import Refused
+from processes import addresses
 
 Clients = dict[str, Callable[[Instance, str], clients.Client]]
 OWN_CLIENTS: Clients = {
@@ -112,12 +111,12 @@ class Provider:
                     connection.sendall(respond(self.state is State.HEALTHY))
                     return
 
-    def start(self, launcher: Launcher, makers: Clients, history: History) -> None:
+    def start(self, makers: Clients, history: History) -> None:
         instance = self.instance
         if instance.kind.client == "run":
             # The port is the harness's. `cat` ends with the harness, which holds its input.
-            launcher.start(
-                instance.machine, instance.name, "run", APP, instance.name, "--env", ENV,
+            self.network.at(instance.machine, instance.name).start(
+                DISCOVERY, "run", APP, instance.name, "--env", ENV,
                 "--zone", instance.zone, "--server", ",".join(addresses(instance.zone)),
                 "--addr", f"http://{instance.address(self.port)}", "--shared-port", "--lease", "1h",
                 "--check", clients.declared_check(instance, self.port), "--", "cat")

@@ -9,10 +9,9 @@ import dns.message
 import dns.query
 import dns.rcode
 
-from cast import APP, DNS_PORT, ENV, ZONES, ip_of
-from clock import STALL, Clock
+from cast import APP, DNS_PORT, ZONES, connect, ip_of
+from harness import ENV, STALL, Clock, Refused, native_target
 from history import History, Reading
-from web import Connection, Refused, native_path
 
 PROTOCOLS = ("poll", "fetch", "consul", "eureka", "dns", "envoy", "prometheus")
 # Seconds between two reads of a node, for a reply, and for which a poll is held.
@@ -29,13 +28,13 @@ def native_addresses(app: Any) -> Iterator[str]:
 class Reader:
     def __init__(self, node: str, clock: Clock, history: History) -> None:
         self.node, self.clock, self.history = node, clock, history
-        self.connection = Connection(node, PATIENCE)
+        self.connection = connect(node, PATIENCE)
         # Replies that were slow, which a pause of the node explains or else a busy machine.
         self.slow: list[tuple[float, float]] = []
         self.errors: dict[str, str] = {}
 
     def fetch(self) -> Iterator[str]:
-        return native_addresses(self.connection.native("GET", "fetch", status=1))
+        return native_addresses(self.connection.read("fetch", status=1))
 
     def consul(self, zone: str) -> Iterator[str]:
         for entry in self.connection.json("GET", f"/v1/health/service/{APP}?passing&dc={zone}"):
@@ -94,13 +93,13 @@ class Reader:
 
     def follow(self) -> None:
         """A long poll sees every list, also one that lasts only for a moment."""
-        connection, timestamp, pause = Connection(self.node, HOLD + PATIENCE), 0, 0.0
+        connection, timestamp, pause = connect(self.node, HOLD + PATIENCE), 0, 0.0
         addresses: frozenset[str] = frozenset()
         while self.clock.sleep(pause):
             begin, pause = self.clock.now(), 0
             try:
-                reply = connection.json("GET", native_path("poll", latest_timestamp=timestamp),
-                                        **{"x1-bmspy-timeout": str(HOLD * 1000)})
+                target = native_target("poll", appid=APP, latest_timestamp=timestamp)
+                reply = connection.json("GET", target, **{"x1-bmspy-timeout": str(HOLD * 1000)})
                 if reply["code"] not in (0, -304):
                     raise Refused(reply["message"])
             except (OSError, Refused) as error:

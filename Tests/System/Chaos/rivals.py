@@ -7,11 +7,10 @@ import contextlib
 import itertools
 
 from agent import AILMENTS
-from cast import NODES, SHARED_MACHINES, ip_of, within
-from clock import Clock
+from cast import NODES, SHARED_MACHINES, connect, ip_of, within
+from harness import Client, Clock, Refused, eureka_instance
 from network import Network
 from plan import Plan
-from web import Connection, Refused
 
 NAMED, MOVER, TAKER, CONTESTED = "named", "mover", "taker", "contested"
 OLD_HOST, NEW_HOST = "old.invalid", "new.invalid"
@@ -23,19 +22,19 @@ HOME = within("a", NODES)
 STRANGER = SHARED_MACHINES[0]
 
 
-def register(connection: Connection, app: str, host: str) -> None:
+def register(connection: Client, app: str, host: str) -> None:
     connection.json("PUT", "/v1/agent/service/register", {
         "Name": app, "Address": host, "Port": 80, "Check": {"TTL": "1h", "Status": "passing"}})
 
 
 def hosts(node: str, app: str) -> list[str]:
-    services = Connection(node, 1).json("GET", f"/v1/health/service/{app}?dc=a")
+    services = connect(node, 1).json("GET", f"/v1/health/service/{app}?dc=a")
     return [each["Service"]["Address"] for each in services]
 
 
 def contested(node: str) -> dict[str, dict[str, str]]:
     """The metadata by hostname."""
-    app = Connection(node, 1).native("GET", "fetch", appid=CONTESTED, status=3)
+    app = connect(node, 1).read("fetch", appid=CONTESTED, status=3)
     return {each["hostname"]: each["metadata"]
             for each in itertools.chain(*app["instances"].values())}
 
@@ -53,14 +52,12 @@ class Rivals:
         self.overridden: list[str] = []
 
     def set_up(self) -> list[str]:
-        register(Connection(HOME[0], 5), NAMED, "named.invalid")
+        register(connect(HOME[0], 5), NAMED, "named.invalid")
         with self.network.on(HOME[0]):
-            register(Connection(HOME[0], 5, over_loopback=True), MOVER, OLD_HOST)
+            register(connect(HOME[0], 5, over_loopback=True), MOVER, OLD_HOST)
         for name in self.instances:
-            Connection(HOME[0], 5).json("POST", f"/eureka/apps/{CONTESTED}", {"instance": {
-                "instanceId": name, "app": CONTESTED, "hostName": f"{name}.invalid",
-                "ipAddr": f"{name}.invalid", "port": 80, "dataCenterInfo": {"name": "MyOwn"},
-                "leaseInfo": {"durationInSecs": 3600}}})
+            connect(HOME[0], 5).add_eureka(eureka_instance(
+                CONTESTED, name, f"{name}.invalid", 80, leaseInfo={"durationInSecs": 3600}))
         return self.unsettled() + [f"{node} lacks contested instances" for node in NODES
                                    if len(contested(node)) < len(self.instances)]
 
@@ -76,7 +73,7 @@ class Rivals:
             is_home = node in HOME
             with contextlib.suppress(OSError, Refused), (
                     self.network.on(node) if is_home else contextlib.nullcontext()):
-                Connection(node, 1, over_loopback=is_home).json(
+                connect(node, 1, over_loopback=is_home).json(
                     "PUT", f"/v1/agent/service/deregister/{NAMED}")
 
     def move(self) -> None:
@@ -84,7 +81,7 @@ class Rivals:
             self.has_moved = True
             for node, (app, host) in zip(reversed(HOME), self.signs):
                 with contextlib.suppress(OSError, Refused):
-                    register(Connection(node, 1), app, host)
+                    register(connect(node, 1), app, host)
 
     def override(self) -> None:
         """The instance reports the operator's status itself, at another node."""
@@ -92,9 +89,9 @@ class Rivals:
                 self.instances, itertools.cycle(self.sound), itertools.cycle(reversed(NODES))):
             path = f"/eureka/apps/{CONTESTED}/{name}/status?value=OUT_OF_SERVICE"
             with contextlib.suppress(OSError, Refused):
-                Connection(first, 1).json("PUT", path)
+                connect(first, 1).json("PUT", path)
                 self.overridden.append(name)
-                Connection(second, 1).json("PUT", f"{path}&lastDirtyTimestamp=1")
+                connect(second, 1).json("PUT", f"{path}&lastDirtyTimestamp=1")
             if not self.clock.sleep(OVERRIDE_PERIOD):
                 return
 
@@ -104,8 +101,8 @@ class Rivals:
             if not self.clock.sleep(1):
                 return
             with contextlib.suppress(OSError, Refused), self.network.on(STRANGER):
-                Connection(node, 1).native(
-                    "POST", "register", appid=NAMED, zone="a", hostname="stranger", status=1,
+                connect(node, 1).write(
+                    "register", appid=NAMED, zone="a", hostname="stranger", status=1,
                     addrs=f"http://{ip_of(STRANGER)}:80", replication="true")
 
     def unsettled(self) -> list[str]:
@@ -114,7 +111,7 @@ class Rivals:
             wanted[app] = [host]
             # A fault may have refused or lost the registration.
             if all(host not in hosts(node, app) for node in NODES):
-                register(Connection(HOME[0], 5), app, host)
+                register(connect(HOME[0], 5), app, host)
         left = [f"{node} has {held} for {app}, and not {wanted[app]}"
                 for node in NODES for app in wanted if (held := hosts(node, app)) != wanted[app]]
         for node in NODES:

@@ -6,10 +6,10 @@ here=$(dirname "$0")
 program=$(realpath -e "${DISCOVERY_PROGRAM:?the program to test}")
 released=${DISCOVERY_RELEASED:+$(realpath -e "$DISCOVERY_RELEASED")}
 tools=${INTEROP_TOOLS:+$(realpath -e "$INTEROP_TOOLS")}
-/usr/bin/python3 -B "$here/test_judge.py" --quiet
+PYTHONPATH="$here/.." /usr/bin/python3 -B "$here/test_judge.py" --quiet
 [ "$(id -u)" = 0 ] || root=--map-root-user
 # Variables such as http_proxy, CONSUL_HTTP_ADDR and DISCOVERY_NODES would redirect the clients.
 exec env -i PATH="$PATH:/usr/sbin:/sbin" TMPDIR="${TMPDIR:-}" DISCOVERY_PROGRAM="$program" \
     DISCOVERY_RELEASED="$released" INTEROP_TOOLS="$tools" \
-    PYTHONPATH="${tools:+$tools/site-packages}" \
+    PYTHONPATH="$here/..${tools:+:$tools/site-packages}" \
     unshare ${root:+"$root"} --net /usr/bin/python3 -B "$here/main.py" "$@"

@@ -12,22 +12,21 @@ import mirror
 import successor
 from agent import Agent, occasion
 from callers import Callers
-from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, ip_of, within
-from clock import Clock
+from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, connect, ip_of, within
+from harness import DISCOVERY, Clock, Refused, command
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
 from neighbours import Neighbours
-from network import Network, command
+from network import Network
 from operators import Operators
 from plan import Plan
 from pods import Pods
 from problems import Problems
-from processes import Launcher, Node
+from processes import Member
 from providers import Clients, Provider
 from readers import PROTOCOLS, Reader
 from rivals import Rivals
 from steering import Steering
 from stores import Stores
-from web import Connection, Refused
 
 # For the set-up, and for the last lists. Only a very busy machine needs more than a few.
 PATIENCE_SECONDS = 60
@@ -38,14 +37,13 @@ STUTTER_PERIOD = 5
 class Stage:
     """It changes the namespaces of its process, so each needs a process of its own."""
 
-    def __init__(self, plan: Plan, program: str, folder: Path) -> None:
-        self.plan, self.clock, self.network = plan, Clock(), Network()
+    def __init__(self, plan: Plan, folder: Path) -> None:
+        self.plan, self.clock, self.network = plan, Clock(), Network(folder)
         command("mount", "-t", "tmpfs", "-o", "size=256m", "chaos", str(folder))
         # libfaketime leaves files there when its process is killed.
         command("mount", "-t", "tmpfs", "chaos", "/dev/shm")
         if plan.link:
             self.network.slow_down(plan.link)
-        self.launcher = Launcher(program, self.network, folder)
         self.history = History(plan.instances, plan.seconds)
         self.readers = [Reader(node, self.clock, self.history) for node in NODES]
         self.streams = [ads.StreamReader(each) for each in self.readers if ads.is_available()]
@@ -54,7 +52,7 @@ class Stage:
         self.callers = Callers(self.operators)
         self.problems = Problems(self.clock)
         self.rivals = Rivals(plan, self.network, self.clock)
-        self.nodes: dict[str, Node] = {}
+        self.nodes: dict[str, Member] = {}
         self.providers: dict[str, Provider] = {}
         self.agent: Agent | None = None
         self.mirror: mirror.Mirror | None = None
@@ -65,8 +63,8 @@ class Stage:
 
     def set_up(self, clients: Clients, released_program: str) -> None:
         for name in NODES:
-            program = released_program if name in self.plan.released else self.launcher.program
-            self.nodes[name] = Node(name, self.launcher, program, has_own_clock=any(
+            program = released_program if name in self.plan.released else DISCOVERY
+            self.nodes[name] = Member(name, self.network, program, has_own_clock=any(
                 (each.effect, each.subject) == (Effect.WRONG_CLOCK, name)
                 for each in self.plan.faults))
         self.stores = Stores(self.plan, self.nodes, self.network, self.clock, self.wait_for)
@@ -74,24 +72,24 @@ class Stage:
         for machine in MACHINES:
             self.network.drop_abandoned_requests(machine)
         self.meet_neighbours()
-        self.pods = Pods(self.launcher, self.clock)
+        self.pods = Pods(self.network, self.clock)
         self.wait_for(self.pods.unsettled)
         self.wait_for(self.register_crowd)
         self.wait_for(self.steering.register)
         for instance in itertools.chain(self.plan.instances, *(each.instances for each in TARGETS)):
             self.providers[instance.name] = Provider(instance, self.network, self.clock)
-            self.providers[instance.name].start(self.launcher, clients, self.history)
+            self.providers[instance.name].start(clients, self.history)
         self.wait_for(self.unlisted)
         self.wait_for(self.steering.unsettled)
         self.callers.give_rules()
         self.wait_for(partial(self.callers.unsettled, set()))
         if found := occasion(self.plan):
-            self.agent = Agent(self.launcher, self.clock, *found)
+            self.agent = Agent(self.network, self.clock, *found)
             self.wait_for(self.agent.set_up)
         self.wait_for(successor.set_up)
         self.wait_for(self.rivals.set_up)
         self.wait_for(partial(mirror.register_beside, self.operators))
-        self.mirror = mirror.Mirror(self.launcher, self.clock)
+        self.mirror = mirror.Mirror(self.network, self.clock)
         self.wait_for(self.mirror.unsettled)
 
     def meet_neighbours(self) -> None:
@@ -107,11 +105,11 @@ class Stage:
         for zone, number in itertools.product(ZONES, range(self.plan.crowd)):
             connection = self.readers[NODES.index(within(zone, NODES)[0])].connection
             key = {"appid": "crowd", "zone": zone, "hostname": f"crowd-{number}"}
-            connection.native(
-                "POST", "register", **key, status=1, addrs=f"http://{zone}{number}.invalid:80",
+            connection.write(
+                "register", **key, status=1, addrs=f"http://{zone}{number}.invalid:80",
                 metadata='{"discovery.lease": "1h"}')
             # An instance counts for self-preservation once it has renewed.
-            connection.native("POST", "renew", **key)
+            connection.write("renew", **key)
         return []
 
     def unlisted(self) -> list[str]:
@@ -177,7 +175,6 @@ class Stage:
         self.wait_for(partial(
             self.callers.unsettled, {each for each in MACHINES if self.has(Effect.DEATH, each)}))
         self.wait_for(self.pods.unsettled)
-        self.wait_for(self.pods.unfilled)
         self.wait_for(successor.misjudged)
         self.wait_for(self.rivals.unsettled)
         if self.mirror:
@@ -264,8 +261,8 @@ class Stage:
         seconds = int(fault.end - fault.begin) - 1
         with self.network.on(node), contextlib.suppress(OSError):
             try:
-                Connection(node, 5, over_loopback=True).native(
-                    "POST", "drain", zone=instance.zone, hostname=self.hostname(fault.subject),
+                connect(node, 5, over_loopback=True).write(
+                    "drain", zone=instance.zone, hostname=self.hostname(fault.subject),
                     seconds=seconds, reason="chaos")
             except Refused as error:
                 raise RuntimeError(f"a drain is refused: {error}") from error
@@ -304,7 +301,7 @@ class Stage:
     def events(self, name: str) -> list[tuple[float, str]]:
         """What the nodes say has happened to an instance."""
         try:
-            story = Connection(NODES[0], 5).native("GET", "why", hostname=self.hostname(name))
+            story = connect(NODES[0], 5).read("why", hostname=self.hostname(name))
         except (OSError, Refused):
             return []
         return [(each["time"] / 1e9 - self.wall_zero,

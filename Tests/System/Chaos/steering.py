@@ -6,18 +6,18 @@ import json
 from collections import Counter
 from functools import partial
 
-from cast import LEVERS, NODES, Lever
+from cast import LEVERS, NODES, Lever, connect
+from harness import Client, Refused
 from history import Shares, Turn
 from operators import Operators
 from readers import PATIENCE
-from web import Connection, Refused
 
 # Seconds between two reads of a node.
 PAUSE = 0.4
 
 
-def shares_at(connection: Connection, lever: Lever) -> dict[str, float]:
-    balance = connection.native("GET", "balance", appid=lever.app, zone=lever.callers)
+def shares_at(connection: Client, lever: Lever) -> dict[str, float]:
+    balance = connection.read("balance", appid=lever.app, zone=lever.callers)
     weights: Counter[str] = Counter()
     for instance in balance["instances"]:
         weights[instance["version" if lever.is_by_version else "zone"]] += instance["weight"]
@@ -28,8 +28,8 @@ def register(node: str, lever: Lever, name: str, hostname: str, port: int = 80) 
     """`name`: one of the lever's weights. An instance that never renews does not count for
     self-preservation."""
     zone, host = ("d", name) if lever.is_by_version else (name, hostname)
-    Connection(node, PATIENCE).native(
-        "POST", "register", appid=lever.app, zone=zone, hostname=host, status=1, version=name,
+    connect(node, PATIENCE).write(
+        "register", appid=lever.app, zone=zone, hostname=host, status=1, version=name,
         addrs=f"http://{host}.{zone}.invalid:{port}",
         metadata=json.dumps({"discovery.lease": "1h", "weight": str(lever.weights[name])}))
 
@@ -82,7 +82,7 @@ class Steering:
         return False
 
     def read(self, node: str) -> None:
-        connection = Connection(node, PATIENCE)
+        connection = connect(node, PATIENCE)
         for lever in itertools.cycle(LEVERS):
             if not self.clock.sleep(PAUSE):
                 return
@@ -101,5 +101,5 @@ class Steering:
                 left.append(f"no node takes an order about {lever.app}")
             wanted = lever.on if turns and turns[-1].is_on else lever.off
             left += [f"{node} shares {lever.app} as {shares}, not as {wanted}" for node in NODES
-                     if (shares := shares_at(Connection(node, 1), lever)) != wanted]
+                     if (shares := shares_at(connect(node, 1), lever)) != wanted]
         return left

@@ -4,12 +4,11 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from cast import LEASE, NODES, zone_of
-from clock import Clock
+from cast import LEASE, NODES, connect, zone_of
+from harness import Clock, Refused
 from network import Network
 from plan import Plan, both_ways
-from processes import Node, kill_at_once
-from web import Connection, Refused
+from processes import Member, kill_at_once
 
 # Its one instance is replaced right before each kill, so often that the stores are busy.
 KEPT_APP = "acknowledged"
@@ -27,13 +26,12 @@ WaitFor = Callable[[Callable[[], list[str]]], None]
 def write(node: str, route: str, app: str, host: str, lease: str = "permanent") -> list[str]:
     record = {"status": 1, "addrs": f"tcp://{host}.invalid:5432",
               "metadata": f'{{"discovery.lease": "{lease}"}}'} if route == "register" else {}
-    data = Connection(node, 5).native(
-        "POST", route, appid=app, zone=zone_of(node), hostname=host, **record)
+    data = connect(node, 5).write(route, appid=app, zone=zone_of(node), hostname=host, **record)
     return [] if (data or {}).get("stored", True) else [f"{node} cannot store a write of {app}"]
 
 
 def hosts(node: str, app: str) -> list[str]:
-    apps = Connection(node, 5).native("GET", "fetchs", appid=app, status=1)
+    apps = connect(node, 5).read("fetchs", appid=app, status=1)
     zones = apps.get(app, {}).get("instances", {})
     return sorted(each["hostname"] for zone in zones.values() for each in zone)
 
@@ -44,18 +42,18 @@ def differing(app: str, wanted: list[str], nodes: Sequence[str] = NODES) -> list
 
 
 def unreported(node: str, kind: str) -> list[str]:
-    problems = Connection(node, 5).native("GET", "status")["problems"]
+    problems = connect(node, 5).read("status")["problems"]
     return [] if any(each["kind"] == kind for each in problems) else [f"{node} lacks {kind}"]
 
 
 def strangers() -> list[str]:
     return [f"{node} cannot reach a peer" for node in NODES if len(NODES) != sum(
         peer["status"] == 0
-        for peer in Connection(node, 5).native("GET", "nodes", all_zones="true"))]
+        for peer in connect(node, 5).read("nodes", all_zones="true"))]
 
 
 class Stores:
-    def __init__(self, plan: Plan, nodes: dict[str, Node], network: Network, clock: Clock,
+    def __init__(self, plan: Plan, nodes: dict[str, Member], network: Network, clock: Clock,
                  wait_for: WaitFor) -> None:
         self.plan, self.nodes, self.network = plan, nodes, network
         self.clock, self.wait_for = clock, wait_for
@@ -90,7 +88,7 @@ class Stores:
         node.start_in_other_cluster()
         self.wait_for(partial(write, node.name, "register", FOREIGN_APP, "db"))
         node.stop()
-        refused = node.launch(node.settings)
+        refused = node.launch().process
         self.wait_for(lambda: [] if refused.poll() == 1 else [f"{node.name} takes a foreign store"])
         node.delete_store()
 

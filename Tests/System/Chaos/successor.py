@@ -6,9 +6,8 @@ registers at each node that lacks the instance.
 import contextlib
 import itertools
 
-from cast import LEASE, NODES
-from clock import Clock
-from web import Connection, Refused
+from cast import LEASE, NODES, connect
+from harness import Clock, Refused, eureka_instance
 
 FREE_APP, HELD_APP = "SUCCEEDED", "OUT-OF-SERVICE"
 # The status that the successor must have, by its app.
@@ -17,20 +16,18 @@ FIRST_PORT, SECOND_PORT = 81, 82
 
 
 def register(node: str, app: str, port: int, lease: int) -> None:
-    Connection(node, 1).json("POST", f"/eureka/apps/{app}", {"instance": {
-        "instanceId": "one", "app": app, "hostName": "one.invalid", "status": "UP",
-        "ipAddr": "one.invalid", "port": {"$": port, "@enabled": "true"},
-        "dataCenterInfo": {"name": "MyOwn"}, "leaseInfo": {"durationInSecs": lease}}})
+    connect(node, 1).add_eureka(
+        eureka_instance(app, "one", "one.invalid", port, leaseInfo={"durationInSecs": lease}))
 
 
 def override(app: str, query: str) -> None:
-    Connection(NODES[0], 5).json("PUT", f"/eureka/apps/{app}/one/status?{query}")
+    connect(NODES[0], 5).json("PUT", f"/eureka/apps/{app}/one/status?{query}")
 
 
 def status(node: str, app: str) -> dict[int, str]:
     """By the instance's port. Empty if the node lacks the instance."""
     try:
-        instance = Connection(node, 1).json("GET", f"/eureka/apps/{app}/one")["instance"]
+        instance = connect(node, 1).json("GET", f"/eureka/apps/{app}/one")["instance"]
     except Refused as error:
         if ": 404 " in str(error):
             return {}

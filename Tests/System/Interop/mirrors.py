@@ -1,38 +1,31 @@
 """What the tests of `discovery mirror` share."""
-import http.client
-import http.server
-import json
 import subprocess
 import threading
 import time
 
-from support import DISCOVERY, eventually, free_port, get, start_node
+from harness import DISCOVERY, Response, Server, StandIn, attempt, eventually, free_address
 
 SETTINGS = 'consul.enabled = true\neureka.enabled = true\nchecks.allow = ["127.0.0.1"]\n'
 
 
-def start_target(programs, folder, more=""):
-    return start_node(programs, folder, SETTINGS + more)
-
-
 def words(kind, url, node, *more):
-    return [DISCOVERY, "mirror", kind, url, "--server", node, "--env", "dev", *map(str, more)]
+    return [DISCOVERY, "mirror", kind, url, "--server", node, "--env", "dev", *more]
 
 
-def run(kind, url, node, *more, env=None):
-    return subprocess.run(
-        words(kind, url, node, *more), capture_output=True, text=True, timeout=60, env=env or {})
+def once(kind, url, node, *more, env=None):
+    """A mirror that ends by itself, as under --dry-run and --prune."""
+    return attempt(*words(kind, url, node, *more), env=env or {})
 
 
-class Mirror:
+class Mirror(Server):
     """A mirror that runs, with its log and its metrics."""
 
     def __init__(self, programs, kind, url, node, *more, env=None):
-        self.lines, self.port = [], free_port()
-        self.process = programs.start(
-            *words(kind, url, node, "--metrics", f"127.0.0.1:{self.port}", *more), env=env or {},
+        self.lines, address = [], free_address()
+        super().__init__(
+            programs, address, *words(kind, url, node, "--metrics", address, *more), env=env or {},
             stderr=subprocess.PIPE, text=True)
-        threading.Thread(target=self.collect, daemon=True).start()
+        threading.Thread(target=self.launch().collect, daemon=True).start()
 
     def collect(self):
         for line in self.process.stderr:
@@ -46,54 +39,29 @@ class Mirror:
         eventually(lambda: self.mentions(text), seconds)
 
     def gauge(self, name):
-        page = get(f"http://127.0.0.1:{self.port}/metrics").splitlines()
-        return next(int(line.split()[-1]) for line in page
-                    if line.startswith(f"discovery_import_{name}{{"))
+        return self.metric(f"discovery_import_{name}")
 
 
-class Proxy(http.server.ThreadingHTTPServer):
+class Proxy(StandIn):
     """Passes reads on to `target`, except that paths which begin with `failing` get 500."""
 
-    daemon_threads, request_queue_size = True, 64
-
     def __init__(self, target):
-        super().__init__(("127.0.0.1", 0), ProxyHandler)
-        self.target, self.failing, self.requests, self.statuses = target, "none", [], []
-        self.url, self.delay = f"http://127.0.0.1:{self.server_port}", 0
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        self.target, self.failing, self.delay = target, "none", 0
+        self.requests, self.statuses = [], []
+        super().__init__(self.relay)
 
-    def handle_error(self, *_):
-        """A source or a mirror that is killed leaves requests behind."""
-
-
-class ProxyHandler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.server.requests.append((self.path, self.headers))
-        if self.path.startswith(self.server.failing):
-            return self.send_error(500)
-        time.sleep(self.server.delay)
-        link = http.client.HTTPConnection(self.server.target)
-        link.request("GET", self.path, headers=dict(self.headers))
-        reply = link.getresponse()
-        body = reply.read()
-        link.close()
-        self.server.statuses.append(reply.status)
-        self.send_response_only(reply.status)
-        for name, value in reply.getheaders():
-            if name.lower() not in ("transfer-encoding", "connection"):
-                self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
+    def relay(self, request):
+        self.requests.append((request.path, request.headers))
+        if request.path.startswith(self.failing):
+            return Response(500)
+        time.sleep(self.delay)
+        response = request.pass_on(self.target)
+        self.statuses.append(response.status)
+        return response
 
 
 def listed(node, app, status=3):
-    """The hostnames in the native API."""
-    reply = json.loads(get(f"http://{node}/discovery/fetch?appid={app}&env=dev&status={status}"))
-    zones = (reply.get("data") or {}).get("instances", {})
-    return sorted(each["hostname"] for zone in zones.values() for each in zone)
+    return sorted(node.records(app, status))
 
 
 class Reader(threading.Thread):
@@ -107,7 +75,7 @@ class Reader(threading.Thread):
         while not self.ended.wait(0.002):
             try:
                 self.seen.append(self.read())
-            except OSError as error:
+            except Exception as error:
                 self.seen.append(error)
 
     def __enter__(self):

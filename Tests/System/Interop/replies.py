@@ -1,31 +1,4 @@
-"""Sends one request as it is, and names the differences between two servers' replies."""
-import gzip
-import http.client
-import json
-from collections import namedtuple
-
-Reply = namedtuple("Reply", "status type body index")
-FRAMING = {"host", "content-length", "transfer-encoding", "connection"}
-
-
-def send(address, method, target, body=None, headers=None, timeout=20):
-    """The body of the reply is parsed if it is JSON."""
-    headers = {name: value for name, value in (headers or {}).items()
-               if name.lower() not in FRAMING}
-    if not isinstance(body, (str, type(None))):
-        body = json.dumps(body)
-    link = http.client.HTTPConnection(address, timeout=timeout)
-    try:
-        link.request(method, target, body.encode() if body else None, headers)
-        reply = link.getresponse()
-        data = reply.read()
-    finally:
-        link.close()
-    if reply.getheader("Content-Encoding") == "gzip":
-        data = gzip.decompress(data)
-    kind = (reply.getheader("Content-Type") or "").partition(";")[0]
-    content = json.loads(data) if data and kind == "application/json" else data.decode()
-    return Reply(reply.status, kind, content, reply.getheader("X-Consul-Index"))
+"""Names the differences between two servers' replies."""
 
 
 def differences(real, ours, has_free_value=lambda path: False):

@@ -7,7 +7,8 @@ import urllib.parse
 import pytest
 import yaml
 
-from support import DISCOVERY, ROOT, eventually, free_port, get, instances, needs, post, register
+from harness import ROOT, Node, eventually, free_address
+from servers import Prometheus
 
 ALERTS = ROOT / "config/monitoring/alerts.yml"
 
@@ -116,35 +117,30 @@ def test_no_rule_aggregates_over_clusters():
     assert groupings and all(groupings)
 
 
-@needs("prometheus")
-def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs, tmp_path):
-    node, admin, server = (f"127.0.0.1:{free_port()}" for _ in range(3))
-    programs.start(
-        DISCOVERY, "serve", "--listen", node, "--admin", admin, "--zone", "a", "--env", "dev")
-    eventually(lambda: get(f"http://{node}/discovery/nodes"))
+@pytest.mark.needs("prometheus")
+def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs):
+    admin = free_address()
+    node = Node(programs, "", "--admin", admin).start()
     page = (ROOT / "docs/guides/monitoring.md").read_text()
     settings = yaml.safe_load(page.split("```yaml")[1].split("```")[0])
     for job in settings["scrape_configs"]:
         job["static_configs"] = [{"targets": [admin]}]
     settings["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
     settings["rule_files"] = [str(ALERTS)]
-    (tmp_path / "prometheus.yml").write_text(json.dumps(settings))
-    programs.start(
-        "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={server}",
-        f"--storage.tsdb.path={tmp_path}/data")
+    server = Prometheus(programs, settings)
 
     def apps(expression):
-        reply = get(f"http://{server}/api/v1/query?query={urllib.parse.quote(expression)}")
-        return {each["metric"]["app"] for each in json.loads(reply)["data"]["result"]}
+        reply = server.json("GET", f"/api/v1/query?query={urllib.parse.quote(expression)}")
+        return {each["metric"]["app"] for each in reply["data"]["result"]}
 
     called = 'shop"} 1 \\é'
     for app in [called, "retired", "well"]:
-        register(node, app, "h1", "http://10.0.0.1:80", "dev", "a")
-    for app in [urllib.parse.quote(called), "well"]:
-        assert instances(node, app, "dev")
+        node.register(app, "h1", "http://10.0.0.1:80")
+    for app in [called, "well"]:
+        assert node.instances(app)
     eventually(lambda: called in apps('discovery_app_instances{state="serving"} == 1'), 30)
     for app in [called, "retired"]:
-        post(node, "cancel", env="dev", zone="a", appid=app, hostname="h1")
+        node.cancel(app, "h1")
     eventually(lambda: apps('ALERTS{alertname="DiscoveryAppDown"}') == {called}, 30)
     eventually(lambda: apps('ALERTS{alertname="DiscoveryAppEmpty"}') == {"retired"}, 30)
     panel = json.loads((ROOT / "config/monitoring/grafana.json").read_text())["panels"][0]

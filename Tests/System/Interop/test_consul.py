@@ -5,79 +5,70 @@ import subprocess
 import threading
 import time
 import urllib.parse
-from functools import partial
 
 import consul
 import pytest
 
-from support import (
-    DISCOVERY, dig, eventually, free_port, get, needs, post, register, start_backend, start_node,
-    status_of)
+from harness import Forward, Node, backend, eventually, free_address, free_port, get, run
+from harness.names import dig
+from servers import Consul, Prometheus
 
 
-class Node:
+class Native(Node):
     """Instances register natively, and have their metadata as tags."""
 
-    def __init__(self, programs, folder, allow="127.0.0.1"):
+    def __init__(self, programs, allow="127.0.0.1"):
         self.dns = free_port()
-        self.address = start_node(programs, folder, f"""
+        super().__init__(programs, f"""
             consul.enabled = true
             dns.listen = "127.0.0.1:{self.dns}"
             checks.allow = ["{allow}"]""")
+        self.start()
 
     def add(self, name, host, port, meta):
-        register(self.address, name, host, f"http://127.0.0.1:{port}", "dev", "sh001", meta)
+        self.register(name, host, f"http://127.0.0.1:{port}", metadata=meta)
 
     def remove(self, name, host):
-        post(self.address, "cancel", appid=name, hostname=host, env="dev", zone="sh001")
+        self.cancel(name, host)
 
 
-class ForwardedNode(Node):
+class Forwarded(Native):
     """`discovery forward` has the place of the agent."""
 
-    def __init__(self, programs, folder):
-        super().__init__(programs, folder)
-        node, self.address = self.address, f"127.0.0.1:{free_port()}"
-        programs.start(DISCOVERY, "forward", "--server", node, "--listen", self.address)
-        eventually(lambda: get(f"http://{self.address}/v1/status/leader"))
+    def __init__(self, programs):
+        super().__init__(programs)
+        self.address = Forward(programs, self.address).start().address
 
 
-class RealConsul:
-    def __init__(self, programs, folder):
-        port, self.dns = free_port(), free_port()
-        self.address, self.client = f"127.0.0.1:{port}", consul.Consul(port=port)
-        programs.start(
-            "consul", "agent", "-dev", "-datacenter", "sh001", "-http-port", port,
-            "-dns-port", self.dns, "-grpc-port", -1, "-serf-wan-port", -1,
-            "-serf-lan-port", free_port(), "-server-port", free_port(), "-log-level", "err",
-            "-hcl", "disable_update_check = true")
-        eventually(lambda: "consul" in get(f"http://{self.address}/v1/catalog/services"))
+class RealConsul(Consul):
+    def __init__(self, programs):
+        super().__init__(programs, "-dev")
         # The leader lists the node first, and the agent's first sync adds the node's metadata.
-        eventually(lambda: self.client.catalog.nodes()[1][0]["Meta"], 30)
+        eventually(lambda: self.json("GET", "/v1/catalog/nodes")[0]["Meta"], 30)
 
     def add(self, name, host, port, meta):
-        tags = [f"{key}={value}" for key, value in sorted(meta.items())]
-        self.client.agent.service.register(
-            name, f"{name}:{host}", "127.0.0.1", port, tags,
-            meta={key: value for key, value in meta.items() if "." not in key})
-        eventually(lambda: f"{name}:{host}" in str(self.client.catalog.service(name)))
+        self.add_service(
+            Name=name, ID=f"{name}:{host}", Address="127.0.0.1", Port=port,
+            Tags=[f"{key}={value}" for key, value in sorted(meta.items())],
+            Meta={key: value for key, value in meta.items() if "." not in key})
+        eventually(lambda: f"{name}:{host}" in self.get(f"/v1/catalog/service/{name}"))
 
     def remove(self, name, host):
-        self.client.agent.service.deregister(f"{name}:{host}")
+        self.call("PUT", f"/v1/agent/service/deregister/{name}:{host}")
 
 
-@pytest.fixture(params=[Node, ForwardedNode, pytest.param(RealConsul, marks=needs("consul"))])
-def registry(request, programs, tmp_path):
-    return request.param(programs, tmp_path)
+@pytest.fixture(params=[
+    Native, Forwarded, pytest.param(RealConsul, marks=pytest.mark.needs("consul"))])
+def registry(request, programs):
+    return request.param(programs)
 
 
 def client_of(registry):
-    return consul.Consul(port=int(registry.address.split(":")[1]))
+    return consul.Consul(port=registry.port)
 
 
 def add_node(registry, name, address, **more):
-    body = {"Node": name, "Address": address, **more}
-    assert status_of("PUT", f"http://{registry.address}/v1/catalog/register", body) == 200
+    registry.call("PUT", "/v1/catalog/register", {"Node": name, "Address": address, **more})
 
 
 def test_py_consul_reads_and_blocks(registry):
@@ -117,8 +108,8 @@ def states(client, name="web"):
 
 def test_py_consul_registers_with_checks(registry):
     client = client_of(registry)
-    agent, backend = client.agent, start_backend("")
-    port = int(backend.split(":")[2])
+    agent, web = client.agent, backend()
+    port = web.server_port
     sent = {"Tags": ["b", "a=1", "b"], "Meta": {"a": "2"}, "Weights": {"Passing": 3, "Warning": 1}}
 
     def register_web(check=None):
@@ -136,7 +127,7 @@ def test_py_consul_registers_with_checks(registry):
     assert client.health.service("web", passing=True)[1] == []
     assert dig(registry.dns, "B.web.service.sh001.consul") == ["127.0.0.1"]
     agent.check.ttl_pass("service:w:1")
-    for name, check in [("http", consul.Check.http(backend, "1s")),
+    for name, check in [("http", consul.Check.http(web.url, "1s")),
                         ("tcp", consul.Check.tcp("127.0.0.1", free_port(), "1s"))]:
         agent.check.register(name, check, service_id="w:1")
     register_web()
@@ -155,7 +146,7 @@ def test_py_consul_registers_with_checks(registry):
 
 def test_wrong_writes_get_the_same_status(registry):
     def put(path, body=None):
-        return status_of("PUT", f"http://{registry.address}/v1/agent/{path}", body)
+        return registry.send("PUT", f"/v1/agent/{path}", body).status
 
     services = [
         {}, {"Name": "a", "Port": "1"}, {"Name": "a", "Address": "0.0.0.0"},
@@ -170,62 +161,56 @@ def test_wrong_writes_get_the_same_status(registry):
     assert put("check/update/none", {"Status": "fine"}) == 400
 
 
-@needs("consul")
+@pytest.mark.needs("consul")
 def test_the_command_registers_and_maintains(registry):
-    def run(first, *words):
-        command = ["consul", *first.split(), f"-http-addr={registry.address}", *words]
-        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+    def command(first, *words):
+        return run("consul", *first.split(), f"-http-addr={registry}", *words)
 
     def addresses():
         return dig(registry.dns, "v1.web.service.consul")
 
-    run("services register", "-name=web", "-port=81", "-tag=v1", "-meta=a=b")
+    command("services register", "-name=web", "-port=81", "-tag=v1", "-meta=a=b")
     eventually(lambda: addresses() == ["127.0.0.1"])
-    run("maint", "-enable", "-service=web", "-reason=new disk")
-    assert "new disk" in run("maint")
+    command("maint", "-enable", "-service=web", "-reason=new disk")
+    assert "new disk" in command("maint")
     eventually(lambda: addresses() == [])
-    run("maint", "-disable", "-service=web")
+    command("maint", "-disable", "-service=web")
     eventually(addresses)
-    run("maint", "-enable", "-reason=new kernel")
-    assert "new kernel" in run("maint")
+    command("maint", "-enable", "-reason=new kernel")
+    assert "new kernel" in command("maint")
     eventually(lambda: addresses() == [])
-    run("maint", "-disable")
+    command("maint", "-disable")
     eventually(addresses)
-    run("services deregister", "-id=web")
-    eventually(lambda: "web" not in run("catalog services"))
+    command("services deregister", "-id=web")
+    eventually(lambda: "web" not in command("catalog services"))
 
 
-@needs("consul")
+@pytest.mark.needs("consul")
 def test_the_command_lists_and_watches(registry):
-    def run(*words):
-        command = ["consul", *words, f"-http-addr={registry.address}"]
-        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+    def command(*words):
+        return run("consul", *words, f"-http-addr={registry}")
 
     registry.add("web", "a", 81, {"color": "blue"})
-    assert ["web", "color=blue"] in map(str.split, run("catalog", "services", "-tags").split("\n"))
-    assert "127.0.0.1" in run("catalog", "nodes", "-service=web")
-    assert "sh001" in run("catalog", "nodes")
-    assert "alive" in run("members") and "leader_addr" in run("info")
-    assert json.loads(run("watch", "-type=service", "-service=web"))[0]["Service"]["Port"] == 81
-    assert "web" in json.loads(run("watch", "-type=services"))
+    services = command("catalog", "services", "-tags")
+    assert ["web", "color=blue"] in map(str.split, services.splitlines())
+    assert "127.0.0.1" in command("catalog", "nodes", "-service=web")
+    assert "sh001" in command("catalog", "nodes")
+    assert "alive" in command("members") and "leader_addr" in command("info")
+    assert json.loads(command("watch", "-type=service", "-service=web"))[0]["Service"]["Port"] == 81
+    assert "web" in json.loads(command("watch", "-type=services"))
 
 
-def start_traefik(programs, registry):
-    front, provider = f"127.0.0.1:{free_port()}", "--providers.consulcatalog"
-    programs.start(
-        "traefik", "--global.checknewversion=false", "--global.sendanonymoususage=false",
-        f"--entrypoints.web.address={front}", "--providers.providersthrottleduration=100ms",
-        f"{provider}.endpoint.address={registry.address}", f"{provider}.watch=true",
-        f"{provider}.exposedbydefault=false")
-    return front
-
-
-@needs("traefik")
+@pytest.mark.needs("traefik")
 def test_traefik_carries_traffic(registry, programs):
     meta = {"traefik.enable": "true", "traefik.http.routers.web.rule": "PathPrefix(`/`)"}
     for host in "ab":
-        registry.add("web", host, int(start_backend(host).split(":")[2]), meta)
-    front = start_traefik(programs, registry)
+        registry.add("web", host, backend(host).server_port, meta)
+    front, provider = free_address(), "--providers.consulcatalog"
+    programs.start(
+        "traefik", "--global.checknewversion=false", "--global.sendanonymoususage=false",
+        f"--entrypoints.web.address={front}", "--providers.providersthrottleduration=100ms",
+        f"{provider}.endpoint.address={registry}", f"{provider}.watch=true",
+        f"{provider}.exposedbydefault=false")
 
     def served():
         return {get(f"http://{front}/") for _ in range(4)}
@@ -241,40 +226,17 @@ def test_traefik_carries_traffic(registry, programs):
     eventually(has_dropped_a, seconds=30)
 
 
-@needs("traefik")
-def test_traefik_notices_a_service_without_a_check(programs, tmp_path):
-    """Consul itself shows a watcher no change if the machine has such a service already."""
-    node, port = Node(programs, tmp_path), int(start_backend("new").split(":")[2])
-    tags = ["traefik.enable=true", "traefik.http.routers.web.rule=PathPrefix(`/`)"]
-    register_web = partial(client_of(node).agent.service.register, "web", tags=tags)
-    register_web("old", port=int(start_backend("old").split(":")[2]))
-    front, numbers = start_traefik(programs, node), itertools.count()
-    eventually(lambda: get(f"http://{front}/") == "old", seconds=30)
-
-    def has_new():
-        register_web(f"new{next(numbers)}", port=port)
-        return get(f"http://{front}/") == "new"
-
-    eventually(has_new, seconds=30)
-
-
-@needs("prometheus")
-def test_prometheus_finds_targets(registry, programs, tmp_path):
+@pytest.mark.needs("prometheus")
+def test_prometheus_finds_targets(registry, programs):
     registry.add("web", "a", 81, {"color": "blue"})
-    (tmp_path / "prometheus.yml").write_text(json.dumps({"scrape_configs": [{
-        "job_name": "web", "consul_sd_configs": [
-            {"server": registry.address, "tags": ["color=blue"], "refresh_interval": "1s"},
-            {"server": registry.address, "node_meta": {"os": "bsd"}, "refresh_interval": "1s"}]}]}))
     add_node(registry, "n1", "127.0.0.2", NodeMeta={"os": "bsd"},
              Service={"Service": "db", "Port": 82})
-    address = f"127.0.0.1:{free_port()}"
-    programs.start(
-        "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={address}",
-        f"--storage.tsdb.path={tmp_path}/data")
+    server = Prometheus(programs, {"scrape_configs": [{"job_name": "web", "consul_sd_configs": [
+        {"server": registry.address, "tags": ["color=blue"], "refresh_interval": "1s"},
+        {"server": registry.address, "node_meta": {"os": "bsd"}, "refresh_interval": "1s"}]}]})
 
     def targets():
-        found = json.loads(get(f"http://{address}/api/v1/targets"))["data"]["activeTargets"]
-        return {each["labels"]["instance"]: each["discoveredLabels"] for each in found}
+        return {each["labels"]["instance"]: each["discoveredLabels"] for each in server.targets()}
 
     eventually(lambda: set(targets()) == {"127.0.0.1:81", "127.0.0.2:82"}, 30)
     assert targets()["127.0.0.2:82"]["__meta_consul_metadata_os"] == "bsd"
@@ -292,7 +254,7 @@ def test_a_machine_has_checks_and_a_maintenance(registry):
         return {each["CheckID"]: each["Status"] for each in client.health.node(name)[1]}
 
     def status():
-        return status_of("GET", f"http://{registry.address}/v1/agent/health/service/name/web")
+        return registry.send("GET", "/v1/agent/health/service/name/web").status
 
     def serves():
         return (len(client.health.service("web", passing=True)[1]),
@@ -328,9 +290,8 @@ def test_the_catalog_takes_nodes_and_filters(registry):
                  Check={"Name": "up", "Status": "passing" if os == "linux" else "warning"})
 
     def nodes(path, **query):
-        url = f"http://{registry.address}/v1/{path}?{urllib.parse.urlencode(query)}"
         return [each["Node"]["Node"] if "Checks" in each else each["Node"]
-                for each in json.loads(get(url))]
+                for each in registry.json("GET", f"/v1/{path}?{urllib.parse.urlencode(query)}")]
 
     assert nodes("health/service/db") == ["n1", "n2"]
     assert nodes("health/service/db", passing=1) == ["n1"]
@@ -342,12 +303,12 @@ def test_the_catalog_takes_nodes_and_filters(registry):
             ("health/state/any", "CheckID == up and Status != warning"),
             ("catalog/nodes", "Address == `192.0.2.1`")]:
         assert nodes(path, filter=expression) == ["n1"], expression
-    assert status_of("GET", f"http://{registry.address}/v1/catalog/nodes?dc=none") == 500
+    assert registry.send("GET", "/v1/catalog/nodes?dc=none").status == 500
     assert catalog.deregister("n1", service_id="db") and catalog.deregister("n2")
     assert catalog.node("n1")[1]["Services"] == {} and catalog.node("n2")[1] is None
 
 
-@needs("luajit")
+@pytest.mark.needs("luajit")
 def test_an_index_survives_luajit(registry):
     """APISIX keeps the index as a number, and sends it back as LuaJIT prints it."""
     registry.add("web", "a", 81, {})

@@ -1,24 +1,25 @@
 """The checks that Consul runs. Each scenario runs against real Consul and a node."""
 import base64
 import contextlib
-import json
 import os
 import re
 import socket
-import ssl
-import subprocess
 import threading
-import urllib.request
 
 import pytest
 
-from support import DISCOVERY, GATEWAY, HTTP, Host, eventually, free_port, get, needs
+from harness import GATEWAY, Host, Node, eventually, free_port, new_certificate
+from servers import Consul
 
 # The status and the output of a check that Consul has not run yet.
 UNCHECKED = ("critical", "")
+SETTINGS = """
+    consul.enabled = true
+    checks.allow = ["127.0.0.0/8", "::1"]
+    checks.unsafe_methods = true"""
 
 
-class Server:
+class RawServer:
     """Sends the bytes that `respond` gives for each request. Holds the connection if told to."""
 
     def __init__(self, respond, host="127.0.0.1", tls=None, holds=False):
@@ -61,80 +62,45 @@ def site(pages, **options):
     def respond(request):
         page = pages.get(request.split()[1], 404) if " HTTP/1.1" in request else 400
         return response(*page) if isinstance(page, tuple) else response(page)
-    return Server(respond, **options)
+    return RawServer(respond, **options)
 
 
 @pytest.fixture(scope="module")
 def certificates(tmp_path_factory):
     """A server's context by the name in its certificate, and the file that trusts them all."""
-    folder, contexts = tmp_path_factory.mktemp("certificates"), {}
-    for index, name in enumerate(["IP:127.0.0.1", "DNS:shop.test"]):
-        chain, key = folder / f"{index}.pem", folder / f"{index}.key"
-        subprocess.run([
-            "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-            "-nodes", "-keyout", key, "-out", chain, "-subj", f"/CN=shop{index}",
-            "-addext", f"subjectAltName={name}"], check=True, capture_output=True)
-        contexts[name] = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        contexts[name].load_cert_chain(chain, key)
-    (folder / "all").write_text("".join(each.read_text() for each in folder.glob("*.pem")))
-    return contexts, folder / "all"
+    folder = tmp_path_factory.mktemp("certificates")
+    made = {name: new_certificate(folder, name) for name in ["IP:127.0.0.1", "DNS:shop.test"]}
+    (folder / "all").write_text("".join(each.chain.read_text() for each in made.values()))
+    return {name: each.context() for name, each in made.items()}, folder / "all"
 
 
-class Agent:
-    def put(self, path, body):
-        url = f"http://{self.address}/v1/agent/{path}"
-        HTTP.open(urllib.request.Request(url, json.dumps(body).encode(), method="PUT")).close()
-
-    def states(self):
-        checks = json.loads(get(f"http://{self.address}/v1/agent/checks")).values()
-        return {each["ServiceID"]: (each["Status"], each["Output"]) for each in checks}
-
-    def expect(self, **cases):
-        """Each case is a state, and the URL or the definition of a check that comes to have it."""
-        for name, (_, check) in cases.items():
-            check = {"HTTP": check} if isinstance(check, str) else check
-            self.put("service/register", {"Name": name, "Check": {"Interval": "1s", **check}})
-
-        def wrong():
-            states = self.states()
-            return {
-                name: states[name] for name, (state, _) in cases.items()
-                if states[name][0] != state or states[name] == UNCHECKED
-                or "not passed yet" in states[name][1]}
-        with contextlib.suppress(AssertionError):
-            eventually(lambda: not wrong())
-        assert wrong() == {}
+def states(agent):
+    checks = agent.json("GET", "/v1/agent/checks").values()
+    return {each["ServiceID"]: (each["Status"], each["Output"]) for each in checks}
 
 
-class Node(Agent):
-    """`programs` may be a `Host` too, whose address `host` is then."""
+def expect(agent, **cases):
+    """Each case is a state, and the URL or the definition of a check that comes to have it."""
+    for name, (_, check) in cases.items():
+        check = {"HTTP": check} if isinstance(check, str) else check
+        agent.add_service(Name=name, Check={"Interval": "1s", **check})
 
-    def __init__(self, programs, folder, env, host="127.0.0.1"):
-        self.address = f"{host}:{free_port()}"
-        (folder / "node.toml").write_text("""
-            consul.enabled = true
-            checks.allow = ["127.0.0.0/8", "::1"]
-            checks.unsafe_methods = true""")
-        programs.start(
-            DISCOVERY, "serve", "--config", folder / "node.toml", "--listen", self.address,
-            "--admin", "", "--zone", "sh001", "--env", "dev", env=env)
-        eventually(lambda: get(f"http://{self.address}/discovery/nodes"))
-
-
-class RealConsul(Agent):
-    def __init__(self, programs, folder, env):
-        port = free_port()
-        self.address = f"127.0.0.1:{port}"
-        programs.start(
-            "consul", "agent", "-dev", "-http-port", port, "-dns-port", -1, "-grpc-port", -1,
-            "-serf-wan-port", -1, "-serf-lan-port", free_port(), "-server-port", free_port(),
-            "-log-level", "err", "-hcl", "disable_update_check = true", env=env)
-        eventually(lambda: "consul" in get(f"http://{self.address}/v1/catalog/services"))
+    def wrong():
+        found = states(agent)
+        return {name: found[name] for name, (state, _) in cases.items()
+                if found[name][0] != state or found[name] == UNCHECKED
+                or "not passed yet" in found[name][1]}
+    with contextlib.suppress(AssertionError):
+        eventually(lambda: not wrong())
+    assert wrong() == {}
 
 
-@pytest.fixture(params=[Node, pytest.param(RealConsul, marks=needs("consul"))])
-def agent(request, programs, tmp_path, certificates):
-    return request.param(programs, tmp_path, {**os.environ, "SSL_CERT_FILE": certificates[1]})
+@pytest.fixture(params=["node", pytest.param("consul", marks=pytest.mark.needs("consul"))])
+def agent(request, programs, certificates):
+    env = {**os.environ, "SSL_CERT_FILE": certificates[1]}
+    if request.param == "consul":
+        return Consul(programs, "-dev", env=env)
+    return Node(programs, SETTINGS, env=env).start()
 
 
 def test_what_a_check_finds(agent, certificates):
@@ -150,9 +116,10 @@ def test_what_a_check_finds(agent, certificates):
     web, six = site(pages), site({"/": 200}, host="::1")
 
     def sending(text, holds=False):
-        return {"HTTP": Server(lambda _: text, holds=holds).url, "Timeout": "500ms"}
+        return {"HTTP": RawServer(lambda _: text, holds=holds).url, "Timeout": "500ms"}
 
-    agent.expect(
+    expect(
+        agent,
         up=("passing", f"{web.url}/to-up"), down=("critical", f"{web.url}/to-down"),
         busy=("warning", f"{web.url}/to-busy"), dots=("passing", f"{web.url}/a/b/dots"),
         five=("passing", f"{web.url}/5"), loop=("critical", f"{web.url}/loop"),
@@ -179,7 +146,8 @@ def test_what_a_check_sends(agent):
         "/secret": (302, "/near"), "/near": (302, f"{other.url}/away"), "/own": 200,
         "/post": (307, "/again"), "/again": (303, "/done"), "/done": 200, "/empty": 200})
     headers = {"Connection": ["keep-alive"], "Content-Length": ["7"], "Authorization": ["own"]}
-    agent.expect(
+    expect(
+        agent,
         secret=("passing", f"http://me:p%40ss@{web.address}/secret"),
         own=("passing", {"HTTP": f"http://me:p@{web.address}/own", "Header": headers}),
         post=("passing", {"HTTP": f"{web.url}/post", "Method": "POST", "Body": "é 5%41\r\n"}),
@@ -195,14 +163,15 @@ def test_what_a_check_sends(agent):
 
 
 def test_the_options_of_later_releases(agent, certificates):
-    if isinstance(agent, RealConsul):
-        version = json.loads(get(f"http://{agent.address}/v1/agent/self"))["Config"]["Version"]
+    if isinstance(agent, Consul):
+        version = agent.json("GET", "/v1/agent/self")["Config"]["Version"]
         if [int(part) for part in version.split(".")[:2]] < [1, 17]:
             pytest.skip(f"Consul {version} lacks some of these options")
     named = site({"/": 200}, tls=certificates[0]["DNS:shop.test"])
     web = site({"/": (302, "/up"), "/up": 200})
     tls = {"TCP": named.address, "TCPUseTLS": True}
-    agent.expect(
+    expect(
+        agent,
         named=("passing", {"HTTP": named.url, "TLSServerName": "shop.test"}),
         misnamed=("critical", {"HTTP": named.url, "TLSServerName": "other.test"}),
         shake=("passing", {**tls, "TLSServerName": "shop.test"}), mismatch=("critical", tls),
@@ -211,17 +180,16 @@ def test_the_options_of_later_releases(agent, certificates):
         disabled=("critical", {"HTTP": web.url, "DisableRedirects": True}))
 
 
-def test_names_in_redirects(programs, tmp_path, dns):
+def test_names_in_redirects(programs, dns):
     """Only a node: to Consul, a time-out or a check that it cannot make is a failure."""
-    host = Host(programs, tmp_path)
-    node = Node(host, tmp_path, {}, host.address)
+    node = Node(Host(programs), SETTINGS).start()
     pages = {"/up": 200}
     web = site(pages, host=GATEWAY)
     for name in ["web", "bare", "slow"]:
         pages[f"/{name}"] = (302, f"http://{name}.test:{web.port}/up")
     dns.names, dns.bare = {"web.test": [GATEWAY]}, ["bare.test"]
-    node.expect(web=("passing", f"{web.url}/web"), bare=("critical", f"{web.url}/bare"))
-    assert "the name has no address" in node.states()["bare"][1]
+    expect(node, web=("passing", f"{web.url}/web"), bare=("critical", f"{web.url}/bare"))
+    assert "the name has no address" in states(node)["bare"][1]
     dns.delay = 60
-    node.expect(slow=("passing", {"HTTP": f"{web.url}/slow", "Timeout": "500ms"}))
-    assert "the name is not resolved in time" in node.states()["slow"][1]
+    expect(node, slow=("passing", {"HTTP": f"{web.url}/slow", "Timeout": "500ms"}))
+    assert "the name is not resolved in time" in states(node)["slow"][1]

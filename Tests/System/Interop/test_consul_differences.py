@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from replies import differences, send
-from support import eventually, needs, register, start_backend
-from test_consul import Node, RealConsul
+from harness import backend, eventually
+from replies import differences
+from test_consul import Native, RealConsul
 
-pytestmark = needs("consul")
+pytestmark = pytest.mark.needs("consul")
 
 KNOWN = tomllib.loads((Path(__file__).parent / "consul_differences.toml").read_text())["difference"]
 NAMES, IDS = ["web", "pay"], ["a", "b", "c:1"]
@@ -28,8 +28,8 @@ FREE = re.compile(r"Index$|\.Output$|\.ContentHash$|\.Node(\.|$)|^\[\]\.(ID|Addr
 
 
 @pytest.fixture
-def pair(programs, tmp_path):
-    return RealConsul(programs, tmp_path).address, Node(programs, tmp_path).address
+def pair(programs):
+    return RealConsul(programs), Native(programs)
 
 
 def service(draw, port):
@@ -92,9 +92,10 @@ def without_indexes(value):
     return list(map(without_indexes, value)) if isinstance(value, list) else value
 
 
-def read(address, target):
-    reply = send(address, "GET", f"/v1/{target}")
-    return reply._replace(body=in_order(reply.body))
+def read(server, target):
+    reply = server.send("GET", f"/v1/{target}")
+    reply.body = in_order(reply.body)
+    return reply
 
 
 def named(route, lines):
@@ -114,30 +115,30 @@ def unknown(found):
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_writes_and_lists_are_those_of_consul(pair, seed):
-    draw, port = random.Random(seed), int(start_backend("").rpartition(":")[2])
+    draw, port = random.Random(seed), backend().server_port
     found = {}
     for _ in range(40):
-        before = [[read(address, target) for address in pair] for target in LISTS]
-        watched = [watched_by_traefik(address) for address in pair]
+        before = [[read(server, target) for server in pair] for target in LISTS]
+        watched = [watched_by_traefik(server) for server in pair]
         route, body = write(draw, port, pair[0])
-        lines = compare(route, *(send(address, "PUT", f"/v1/{route}", body) for address in pair))
+        lines = compare(route, *(server.send("PUT", f"/v1/{route}", body) for server in pair))
         # An agent's own sync may still be under way.
         eventually(lambda: is_synced(pair[0]))
         for target, old in zip(LISTS, before):
-            new = [read(address, f"{target}index={reply.index}&wait=5ms")
-                   for address, reply in zip(pair, old)]
+            new = [read(server, f"{target}index={reply.index}&wait=5ms")
+                   for server, reply in zip(pair, old)]
             lines |= compare(target, *new) | wake_ups(target, old, new)
-        lines |= missed_by_traefik(watched, [watched_by_traefik(address) for address in pair])
+        lines |= missed_by_traefik(watched, [watched_by_traefik(server) for server in pair])
         for target in AGENT:
-            lines |= compare(target, *(read(address, target) for address in pair))
+            lines |= compare(target, *(read(server, target) for server in pair))
         found |= {line: (route, body) for line in lines - found.keys()}
     assert not unknown(found), "\n".join(f"{line} after {found[line]}" for line in unknown(found))
 
 
-def is_synced(address):
-    listed = read(address, "health/state/any").body
+def is_synced(server):
+    listed = read(server, "health/state/any").body
     return {(check["CheckID"], check["Status"]) for check in listed if check["ServiceID"]} == {
-        (name, check["Status"]) for name, check in read(address, "agent/checks").body.items()}
+        (name, check["Status"]) for name, check in read(server, "agent/checks").body.items()}
 
 
 def wake_ups(target, old, new):
@@ -148,13 +149,13 @@ def wake_ups(target, old, new):
     return {f"{target.partition('?')[0]} {'wakes' if ours else 'sleeps'} at {change}"}
 
 
-def watched_by_traefik(address):
+def watched_by_traefik(server):
     """The lists that Traefik watches, and what it routes to once it reads the services."""
     routes = [
         [each["Service"][key] for key in ("ID", "Service", "Address", "Port", "Tags")]
         + [sorted({check["Status"] for check in each["Checks"]})]
-        for name in NAMES for each in read(address, f"health/service/{name}").body]
-    return [read(address, target).body for target in WATCHED], routes
+        for name in NAMES for each in read(server, f"health/service/{name}").body]
+    return [read(server, target).body for target in WATCHED], routes
 
 
 def missed_by_traefik(old, new):
@@ -174,23 +175,23 @@ def test_each_form_of_an_address_comes_back_as_from_consul(pair):
     for form in ADDRESSES:
         body = {"Name": "web", "ID": "a", "Address": form, "Port": 80,
                 "Check": {"TTL": "1h", "Status": "passing"}}
-        watched = [watched_by_traefik(address) for address in pair]
-        for address in pair:
-            assert send(address, "PUT", "/v1/agent/service/register", body).status == 200, form
+        watched = [watched_by_traefik(server) for server in pair]
+        for server in pair:
+            assert server.send("PUT", "/v1/agent/service/register", body).status == 200, form
         eventually(lambda: is_synced(pair[0]) and watched_by_traefik(pair[0])[1][0][2] == form)
-        lines = missed_by_traefik(watched, [watched_by_traefik(address) for address in pair])
+        lines = missed_by_traefik(watched, [watched_by_traefik(server) for server in pair])
         for target in ["health/service/web", "catalog/service/web", "agent/services"]:
-            lines |= compare(target, *(read(address, target) for address in pair))
+            lines |= compare(target, *(read(server, target) for server in pair))
         found |= {f"{form}: {line}" for line in unknown(lines)}
     assert not found, "\n".join(sorted(found))
 
 
-def test_traefik_learns_of_a_new_main_port(programs, tmp_path):
-    node = Node(programs, tmp_path).address
+def test_traefik_learns_of_a_new_main_port(programs):
+    node = Native(programs)
     addresses = ["grpc://10.1.2.3:9090", "http://10.1.2.3:8080"]
-    register(node, "web", "a", addresses, "dev", "sh001")
+    node.register("web", "a", addresses)
     lists, routes = watched_by_traefik(node)
-    register(node, "web", "a", addresses, "dev", "sh001", {"discovery.port": "8080"})
+    node.register("web", "a", addresses, metadata={"discovery.port": "8080"})
     new_lists, new_routes = watched_by_traefik(node)
     assert (routes[0][3], new_routes[0][3]) == (9090, 8080) and new_lists != lists
 
@@ -214,6 +215,6 @@ def test_the_same_registrations_are_accepted(pair):
     found = set()
     for fields in FIELDS + [{"Check": check} for check in CHECKS]:
         body = {"Name": "web", "ID": "a", "Port": 80, **fields}
-        replies = [send(address, "PUT", "/v1/agent/service/register", body) for address in pair]
+        replies = [server.send("PUT", "/v1/agent/service/register", body) for server in pair]
         found |= {f"{str(fields)[:40]} {line}" for line in differences(*replies)}
     assert not unknown(found), "\n".join(unknown(found))

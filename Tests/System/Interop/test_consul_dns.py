@@ -4,18 +4,18 @@ import dns.message
 import dns.query
 import pytest
 
-from support import dig, eventually, needs, status_of
-from test_consul import Node, RealConsul
+from harness import eventually
+from harness.names import dig
+from test_consul import Native, RealConsul
 
 
-@pytest.fixture(params=[Node, pytest.param(RealConsul, marks=needs("consul"))])
-def registry(request, programs, tmp_path):
-    return request.param(programs, tmp_path)
+@pytest.fixture(params=[Native, pytest.param(RealConsul, marks=pytest.mark.needs("consul"))])
+def registry(request, programs):
+    return request.param(programs)
 
 
 def register(registry, name, address, **more):
-    service = {"ID": f"{name}-{address}", "Name": name, "Address": address, "Port": 80, **more}
-    assert status_of("PUT", f"http://{registry.address}/v1/agent/service/register", service) == 200
+    registry.add_service(ID=f"{name}-{address}", Name=name, Address=address, Port=80, **more)
 
 
 def test_aliases_weights_and_the_servers_own_names(registry):

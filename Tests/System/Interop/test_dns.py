@@ -1,27 +1,26 @@
 """Resolvers and proxies in front of a node's DNS port."""
-import collections
 import subprocess
 
 import pytest
 
-from support import (
-    DISCOVERY, GATEWAY, Host, dig, eventually, free_port, get, needs, post, register, start_backend,
-    start_node)
+from harness import GATEWAY, Client, Host, Node, eventually, free_address, free_port, get
+from harness.names import dig
+from servers import start_haproxy
 
 NAME = "demo.hello.app.discovery"
 
 
 @pytest.fixture
-def node(programs, tmp_path):
-    """The addresses for HTTP and DNS."""
+def node(programs):
+    """The node, and its port for DNS."""
     port = free_port()
-    return start_node(programs, tmp_path, f'dns.listen = "0.0.0.0:{port}"'), port
+    return Node(programs, f'dns.listen = "0.0.0.0:{port}"').start(), port
 
 
 def fill(node, count):
     addresses = [f"10.1.0.{host}" for host in range(count)]
     for address in addresses:
-        register(node, "demo.hello", address, f"http://{address}:80", "dev", "sh001")
+        node.register("demo.hello", address, f"http://{address}:80")
     return sorted(addresses)
 
 
@@ -39,57 +38,20 @@ def test_dig_gets_all_records_over_udp_and_tcp(node):
     assert dig(port, "discovery", "SOA")[0].startswith("ns.discovery. hostmaster.discovery. ")
 
 
-@needs("coredns")
+@pytest.mark.needs("coredns")
 def test_coredns_forwards(node, programs, tmp_path):
     (node, port), front = node, free_port()
     addresses = fill(node, 100)
-    (tmp_path / "Corefile").write_text(
-        f"discovery:{front} {{\n bind 127.0.0.1\n forward . 127.0.0.1:{port}\n}}\n")
-    programs.start("coredns", "-conf", tmp_path / "Corefile")
+    coredns(programs, tmp_path, front, "127.0.0.1", port)
     assert eventually(lambda: dig(front, NAME)) == addresses
     assert len(dig(front, NAME, "SRV")) == 100
     assert dig(front, NAME, "AAAA") == []
 
 
-def test_haproxy_follows_weights_and_a_drain(node, programs, tmp_path):
-    (node, port), front = node, f"127.0.0.1:{free_port()}"
-    for host, weight in [("a", "30"), ("b", "10")]:
-        register(node, "demo.hello", host, start_backend(host), "dev", "sh001", {"weight": weight})
-    (tmp_path / "haproxy.cfg").write_text(f"""
-        defaults
-            mode http
-            timeout connect 5s
-            timeout client 5s
-            timeout server 5s
-        resolvers registry
-            nameserver node 127.0.0.1:{port}
-            accepted_payload_size 1232
-            timeout resolve 200ms
-            hold obsolete 500ms
-        listen web
-            bind {front}
-            balance roundrobin
-            server-template s 4 _http._tcp.{NAME} resolvers registry init-addr none
-    """.rstrip() + "\n")
-    programs.start("haproxy", "-db", "-f", tmp_path / "haproxy.cfg")
-
-    def shares():
-        return collections.Counter(get(f"http://{front}/") for _ in range(40))
-
-    eventually(lambda: 9 <= shares()["b"] <= 11, seconds=20)
-    post(node, "drain", appid="demo.hello", hostname="a", env="dev", seconds=60, reason="test")
-    eventually(lambda: shares() == {"b": 40}, seconds=20)
-
-
-def test_haproxy_keeps_all_of_fifty_instances(node, programs, tmp_path):
-    (node, port), front = node, f"127.0.0.1:{free_port()}"
+def test_haproxy_keeps_all_of_fifty_instances(node, programs):
+    (node, port), front = node, free_address()
     fill(node, 50)
-    (tmp_path / "haproxy.cfg").write_text(f"""
-        defaults
-            mode http
-            timeout connect 5s
-            timeout client 5s
-            timeout server 5s
+    start_haproxy(programs, f"""
         resolvers registry
             nameserver node 127.0.0.1:{port}
             accepted_payload_size 8192
@@ -97,9 +59,7 @@ def test_haproxy_keeps_all_of_fifty_instances(node, programs, tmp_path):
         listen web
             bind {front}
             stats uri /stats
-            server-template s 60 _http._tcp.{NAME} resolvers registry init-addr none
-    """.rstrip() + "\n")
-    programs.start("haproxy", "-db", "-f", tmp_path / "haproxy.cfg")
+            server-template s 60 _http._tcp.{NAME} resolvers registry init-addr none""")
 
     def in_use():
         rows = get(f"http://{front}/stats;csv").splitlines()
@@ -134,31 +94,28 @@ def unbound(programs, folder, port, server):
     programs.start("unbound", "-d", "-c", folder / "unbound.conf")
 
 
-def coredns(programs, folder, port, server):
+def coredns(programs, folder, port, server, at=8600):
     (folder / "Corefile").write_text(
-        f"discovery:{port} consul:{port} {{\n bind 127.0.0.1\n forward . {server}:8600\n}}\n")
+        f"discovery:{port} consul:{port} {{\n bind 127.0.0.1\n forward . {server}:{at}\n}}\n")
     programs.start("coredns", "-conf", folder / "Corefile")
 
 
 @pytest.fixture
-def far_node(programs, dns, tmp_path):
+def far_node(programs, dns):
     """The address of a node whose resolver is `dns`."""
-    host = Host(programs, tmp_path)
-    (tmp_path / "node.toml").write_text('consul.enabled = true\ndns.listen = "0.0.0.0:8600"')
-    host.start(
-        DISCOVERY, "serve", "--config", tmp_path / "node.toml", "--listen", f"{host.address}:7171",
-        "--admin", "", "--zone", "sh001", "--env", "dev")
-    eventually(lambda: get(f"http://{host.address}:7171/discovery/nodes"))
+    host = Host(programs)
+    Node(host, 'consul.enabled = true\ndns.listen = "0.0.0.0:8600"').start()
     return host.address
 
 
 def add(server, app, *hosts):
     for host in hosts:
-        register(f"{server}:7171", app, host, f"http://{host}:80", "dev", "sh001")
+        Client(f"{server}:7171").register(app, host, f"http://{host}:80")
 
 
 @pytest.mark.parametrize("start", [
-    pytest.param(each, marks=needs(each.__name__)) for each in [dnsmasq, unbound, coredns]])
+    pytest.param(each, marks=pytest.mark.needs(each.__name__))
+    for each in [dnsmasq, unbound, coredns]])
 def test_host_names_resolve_behind(start, far_node, dns, programs, tmp_path):
     dns.names.update({"a.test": ["10.2.0.1"], "b.test": ["10.2.0.2", "127.0.1.1"]})
     add(far_node, "demo.hello", "a.test", "b.test")

@@ -1,14 +1,13 @@
 """Real Envoy with the files of the manual."""
-import collections
-import json
 import re
-import urllib.request
+from functools import partial
 
 import pytest
-import yaml
 
-from support import (
-    ROOT, eventually, free_port, get, needs, post, register, start_backend, start_node)
+from harness import Node, Refused, backend, eventually, free_port, get
+from servers import envoy_example, responses, scheduler_file, start_envoy
+
+SETTINGS = "envoy.enabled = true\n"
 
 
 def listener(port):
@@ -25,36 +24,20 @@ def listener(port):
         "filter_chains": [{"filters": [{"name": "http", "typed_config": manager}]}]}
 
 
-@needs("envoy")
-def test_traffic_follows_a_schedule_and_a_drain(programs, tmp_path):
-    (tmp_path / "schedules").mkdir()
-    (tmp_path / "schedules/demo.json").write_text(json.dumps({
-        "app_id": "demo.hello", "env": "dev",
-        "zones": [{"src": "sh002", "dst": {"sh001": 3, "sh002": 1}}]}))
-    settings = f"""
-        envoy.enabled = true
-        polls.hold_seconds = 1
-        scheduler.folder = "{tmp_path}/schedules"
-    """
-    node = start_node(programs, tmp_path, settings)
+@pytest.mark.needs("envoy")
+def test_traffic_follows_a_schedule_and_a_drain(programs):
+    schedule = scheduler_file(programs, "sh002", sh001=3, sh002=1)
+    node = Node(programs, f"{SETTINGS}polls.hold_seconds = 1\n{schedule}").start()
     for host, zone in [("a", "sh001"), ("b", "sh002")]:
-        register(node, "demo.hello", host, start_backend(host), "dev", zone)
-    page = (ROOT / "docs/guides/grpc.md").read_text()
-    example = re.search(r"^## EDS over REST\n.*?```yaml\n(.*?)```", page, re.S | re.M)
-    settings, port = yaml.safe_load(example[1].replace("7171", node.split(":")[1])), free_port()
+        node.register("demo.hello", host, backend(host).url, zone)
+    settings, port, admin = envoy_example("EDS over REST", node), free_port(), free_port()
     settings["static_resources"]["listeners"] = [listener(port)]
-    admin = free_port()
     settings["admin"] = {"address": listener(admin)["address"]}
-    (tmp_path / "envoy.json").write_text(json.dumps(settings))
-    programs.start(
-        "envoy", "-c", tmp_path / "envoy.json", "--concurrency", 1, "--disable-hot-restart")
-
-    def served(count):
-        return collections.Counter(get(f"http://127.0.0.1:{port}/") for _ in range(count))
-
+    start_envoy(programs, settings)
+    served = partial(responses, f"127.0.0.1:{port}")
     eventually(lambda: served(1), seconds=30)
     assert 24 <= served(100)["b"] <= 26
-    post(node, "drain", appid="demo.hello", hostname="a", env="dev", seconds=60, reason="test")
+    node.write("drain", appid="demo.hello", hostname="a", seconds=60, reason="test")
     eventually(lambda: served(8) == {"b": 8})
 
     def updates():
@@ -67,45 +50,38 @@ def test_traffic_follows_a_schedule_and_a_drain(programs, tmp_path):
     assert [updates()[name] for name in ["success", "failure"]] == [before["success"], 0]
 
 
-@needs("envoy")
-def test_ads_reaches_every_app_without_a_cluster_in_the_file(programs, tmp_path):
-    node = start_node(programs, tmp_path, "envoy.enabled = true")
+@pytest.mark.needs("envoy")
+def test_ads_reaches_every_app_without_a_cluster_in_the_file(node, programs):
     for host, weight in [("a", "1"), ("b", "3")]:
-        register(node, "demo.hello", host, start_backend(host), "dev", "sh002", {"weight": weight})
-    register(node, "demo.hello", "spare", start_backend("spare"), "dev", "sh001")
-    page = (ROOT / "docs/guides/grpc.md").read_text()
-    example = re.search(r"^## Envoy\n.*?```yaml\n(.*?)```", page, re.S | re.M)[1]
+        node.register("demo.hello", host, backend(host).url, "sh002", {"weight": weight})
+    node.register("demo.hello", "spare", backend("spare").url)
     port, admin = free_port(), free_port()
-    settings = yaml.safe_load(
-        example.replace("7171", node.split(":")[1]).replace("8080", str(port)))
+    settings = envoy_example("Envoy", node, port)
     settings["admin"] = {"address": listener(admin)["address"]}
-    (tmp_path / "envoy.json").write_text(json.dumps(settings))
-    envoy = programs.start(
-        "envoy", "-c", tmp_path / "envoy.json", "--concurrency", 1, "--disable-hot-restart")
+    envoy = start_envoy(programs, settings)
 
     def served(app, count):
-        request = urllib.request.Request(f"http://127.0.0.1:{port}/", headers={"Host": app})
-        return collections.Counter(get(request) for _ in range(count))
+        return responses(f"127.0.0.1:{port}", count, app)
 
     eventually(lambda: served("demo.hello", 1), seconds=30)
     shares = served("demo.hello", 100)
     assert set(shares) == {"a", "b"} and 24 <= shares["a"] <= 26
     # An app comes, goes and comes again, and each time its cluster needs endpoints.
     for host in ["first", "second"]:
-        register(node, "demo.new", host, start_backend(host), "dev", "sh001")
+        node.register("demo.new", host, backend(host).url)
         eventually(lambda: served("demo.new", 1) == {host: 1}, seconds=5)
-        post(node, "cancel", appid="demo.new", hostname=host, env="dev", zone="sh001")
+        node.cancel("demo.new", host)
         eventually(lambda: "demo.new" not in get(f"http://127.0.0.1:{admin}/clusters"))
     for host in ["registry", f"registry:{port}"]:
-        with pytest.raises(OSError, match="404"):
+        with pytest.raises(Refused, match="404"):
             served(host, 1)
-    both = ["https://127.0.0.1:1", "grpc://127.0.0.1:2", start_backend("plain")]
-    register(node, "demo.both", "a", both, "dev", "sh001")
+    both = ["https://127.0.0.1:1", "grpc://127.0.0.1:2", backend("plain").url]
+    node.register("demo.both", "a", both)
     eventually(lambda: served(f"demo.both:{port}", 1) == {"plain": 1}, seconds=5)
     # After a restart Envoy asks for all at once, and they share a response.
-    backend = start_backend("many")
+    url = backend("many").url
     for number in range(40):
-        register(node, f"many.{number}", "a", backend, "dev", "sh001")
+        node.register(f"many.{number}", "a", url)
     envoy.kill()
     envoy.wait()
     programs.start(*envoy.args)

@@ -1,6 +1,5 @@
 """Eureka's clients."""
 import asyncio
-import json
 import threading
 import time
 import types
@@ -8,13 +7,10 @@ import types
 import pytest
 from py_eureka_client import eureka_basic, eureka_client
 
-from support import (
-    eventually, free_port, get, instances, needs, post, register, start_backend, start_node)
+from harness import backend, eventually
+from servers import Prometheus
 
-
-@pytest.fixture
-def node(programs, tmp_path):
-    return start_node(programs, tmp_path, "eureka.enabled = true")
+SETTINGS = "eureka.enabled = true"
 
 
 @pytest.fixture
@@ -35,7 +31,7 @@ def test_py_eureka_client_registers_and_follows_deltas(node, monkeypatch, end_he
     whole_fetches, fetch = [], eureka_client.get_applications
     monkeypatch.setattr(
         eureka_client, "get_applications", lambda *words: whole_fetches.append(1) or fetch(*words))
-    register(node, "demo.hello", "a", start_backend("a"), "dev", "sh001", {"1st": "x", "k": "<&>"})
+    node.register("demo.hello", "a", backend("a").url, metadata={"1st": "x", "k": "<&>"})
     server, errors = f"http://{node}/eureka/", []
     client = eureka_client.EurekaClient(
         eureka_server=server, app_name="shop", instance_host="localhost", instance_ip="127.0.0.1",
@@ -48,42 +44,36 @@ def test_py_eureka_client_registers_and_follows_deltas(node, monkeypatch, end_he
 
     asyncio.run(client.start())
     try:
-        assert instances(node, "shop", "dev") == {"shop:1": "http://127.0.0.1:81"}
+        assert node.instances("shop") == {"shop:1": "http://127.0.0.1:81"}
         [native] = client.applications.get_application("demo.hello").instances
         assert native.metadata == {
             "k": "<&>", "zone": "sh001", "ID": "a", "Name": "demo.hello", "weight": "10",
             "Endpoints": f"http://127.0.0.1:{native.port.port}"}
         assert asyncio.run(client.do_service("demo.hello", "/")) == "a"
-        register(node, "demo.hello", "b", start_backend("b"), "dev", "sh001")
-        post(node, "cancel", appid="demo.hello", hostname="a", env="dev", zone="sh001")
+        node.register("demo.hello", "b", backend("b").url)
+        node.cancel("demo.hello", "a")
         eventually(lambda: listed() == {"b": "UP"})
         asyncio.run(client.status_update("OUT_OF_SERVICE"))
         eventually(lambda: listed("shop") == {"shop:1": "OUT_OF_SERVICE"})
         asyncio.run(client.delete_status_override())
         eventually(lambda: listed("shop") == {"shop:1": "UP"})
         assert len(whole_fetches) == 1 and errors == []
-        post(node, "cancel", appid="shop", hostname="shop:1", env="dev", zone="sh001")
-        eventually(lambda: instances(node, "shop", "dev"))
+        node.cancel("shop", "shop:1")
+        eventually(lambda: node.instances("shop"))
         [app] = asyncio.run(eureka_basic.get_vip(server, "shop")).applications
         assert app.instances[0].metadata["a"] == "b"
     finally:
         end_heartbeats()
         asyncio.run(client.stop())
-    assert instances(node, "shop", "dev") == {}
+    assert node.instances("shop") == {}
 
 
-@needs("prometheus")
+@pytest.mark.needs("prometheus")
 @pytest.mark.parametrize("url", ["http://127.0.0.1:81", "http://[::1]:81"])
-def test_prometheus_finds_targets(node, programs, tmp_path, url):
-    register(node, "demo.hello", "a", url, "dev", "sh001", {"k": "v", "a/b": ""})
-    (tmp_path / "prometheus.yml").write_text(json.dumps({"scrape_configs": [{
-        "job_name": "web", "eureka_sd_configs": [{"server": f"http://{node}/eureka/"}]}]}))
-    address = f"127.0.0.1:{free_port()}"
-    programs.start(
-        "prometheus", f"--config.file={tmp_path}/prometheus.yml", f"--web.listen-address={address}",
-        f"--storage.tsdb.path={tmp_path}/data")
-    [target] = eventually(
-        lambda: json.loads(get(f"http://{address}/api/v1/targets"))["data"]["activeTargets"], 30)
+def test_prometheus_finds_targets(node, programs, url):
+    node.register("demo.hello", "a", url, metadata={"k": "v", "a/b": ""})
+    job = {"job_name": "web", "eureka_sd_configs": [{"server": f"{node.url}/eureka/"}]}
+    [target] = eventually(Prometheus(programs, {"scrape_configs": [job]}).targets, 30)
     names = ["name", "instance_id", "instance_status", "instance_metadata_k"]
     assert [target["discoveredLabels"][f"__meta_eureka_app_{name}"] for name in names] == [
         "DEMO.HELLO", "a", "UP", "v"]

@@ -1,18 +1,19 @@
 """Real gRPC programs: callers that dial xds:///, and servers whose health a node checks."""
 import json
 import os
-import re
 import subprocess
 import sys
 from pathlib import Path
 
 import grpc
 
-from support import (
-    DISCOVERY, eventually, free_port, get, instances, post, register, start_node, status_of)
+from harness import (
+    DISCOVERY, Node, enforcing, eventually, free_address, free_port, new_certificate, new_token,
+    run)
+from servers import scheduler_file
 
 PROGRAMS = Path(__file__).with_name("grpc_programs.py")
-ON = "envoy.enabled = true\n"
+SETTINGS = "envoy.enabled = true\n"
 
 
 def start_server(programs, name, *files):
@@ -25,8 +26,7 @@ def start_server(programs, name, *files):
 
 def start_caller(programs, nodes, *words, app="demo.hello", **variables):
     """Returns a function that makes so many calls, and counts who has answered."""
-    bootstrap = subprocess.check_output(
-        [DISCOVERY, "xds-bootstrap", "--server", nodes, *words], env=variables, text=True)
+    bootstrap = run(DISCOVERY, "xds-bootstrap", "--server", nodes, *words, env=variables)
     caller = programs.start(
         sys.executable, PROGRAMS, "call", f"xds:///{app}", stdin=subprocess.PIPE, text=True,
         stdout=subprocess.PIPE, env={**os.environ, "GRPC_XDS_BOOTSTRAP_CONFIG": bootstrap})
@@ -37,25 +37,20 @@ def start_caller(programs, nodes, *words, app="demo.hello", **variables):
     return calls
 
 
+def connections(process, addresses):
+    """The local ends of the process's connections to these addresses."""
+    ports = [each.split(":")[1] for each in addresses]
+    rows = map(str.split, run("ss", "-Htnp", "state", "established").splitlines())
+    return {words[2] for words in rows
+            if f"pid={process.pid}," in words[-1] and words[3].rpartition(":")[2] in ports}
+
+
 def add(node, host, address, zone="sh001", **metadata):
-    register(node, "demo.hello", host, f"grpc://{address}", "dev", zone, metadata)
+    node.register("demo.hello", host, f"grpc://{address}", zone, metadata)
 
 
-def make_certificate(folder, name, alternative):
-    files = folder / f"{name}.pem", folder / f"{name}.key"
-    subprocess.run([
-        "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-        "-subj", f"/CN={name}", "-addext", f"subjectAltName={alternative}", "-out", files[0],
-        "-keyout", files[1]], check=True, capture_output=True)
-    return files
-
-
-def test_calls_follow_weights_a_schedule_a_drain_and_refusals(programs, tmp_path):
-    (tmp_path / "schedules").mkdir()
-    (tmp_path / "schedules/demo.json").write_text(json.dumps({
-        "app_id": "demo.hello", "env": "dev",
-        "zones": [{"src": "sh002", "dst": {"sh001": 3, "sh002": 1}}]}))
-    node = start_node(programs, tmp_path, f'{ON}scheduler.folder = "{tmp_path}/schedules"')
+def test_calls_follow_weights_a_schedule_a_drain_and_refusals(programs):
+    node = Node(programs, SETTINGS + scheduler_file(programs, "sh002", sh001=3, sh002=1)).start()
     near, far = start_caller(programs, node), start_caller(programs, node, "--zone", "sh002")
     [failure] = near(1)
     assert failure.startswith("UNAVAILABLE"), "an unknown app fails before the deadline"
@@ -73,30 +68,24 @@ def test_calls_follow_weights_a_schedule_a_drain_and_refusals(programs, tmp_path
     shares = far(1200)
     assert set(shares) == set("abc") and 225 <= shares["c"] <= 375
 
-    post(node, "drain", appid="demo.hello", hostname="a", env="dev", seconds=60, reason="test")
+    node.write("drain", appid="demo.hello", hostname="a", seconds=60, reason="test")
     eventually(lambda: near(60) == {"b": 60})
     # The instances stay listed, so only the spare zone can help.
     servers["b"][0].kill()
     eventually(lambda: near(20) == {"c": 20})
-    assert "b" in instances(node, "demo.hello", "dev")
+    assert "b" in node.instances("demo.hello")
 
 
-def test_a_caller_goes_on_at_another_node_without_a_failed_call(programs, tmp_path):
-    for name in "12":
-        (tmp_path / name).mkdir()
-    first = start_node(programs, tmp_path / "1", ON)
-    second = start_node(programs, tmp_path / "2", f'{ON}nodes = ["{first}"]')
-    nodes = dict(zip([first, second], programs.all[-2:]))
+def test_a_caller_goes_on_at_another_node_without_a_failed_call(programs):
+    first = Node(programs, SETTINGS).start()
+    second = Node(programs, SETTINGS, "--node", first).start()
     add(first, "a", start_server(programs, "a")[1])
-    eventually(lambda: instances(second, "demo.hello", "dev"))
+    eventually(lambda: second.instances("demo.hello"))
     calls = start_caller(programs, f"{first},{second}")
     assert calls(10) == {"a": 10}
-    sockets = subprocess.check_output(["ss", "-Htnp", "state", "established"], text=True)
-    own = [line for line in sockets.splitlines() if f"pid={programs.all[-1].pid}," in line]
-    [used] = [node for node in nodes if any(node.split(":")[1] in re.findall(r":(\d+) ", line)
-                                            for line in own)]
-    nodes.pop(used).kill()
-    [other] = nodes
+    [used] = [node for node in (first, second) if connections(programs.all[-1], [node.address])]
+    used.kill()
+    other = second if used is first else first
     add(other, "b", start_server(programs, "b")[1])
 
     def has_moved():
@@ -107,12 +96,8 @@ def test_a_caller_goes_on_at_another_node_without_a_failed_call(programs, tmp_pa
 
 
 def test_tokens_and_certificates_give_their_rights(programs, tmp_path):
-    chain, key = make_certificate(tmp_path, "node", "IP:127.0.0.1")
-    own, own_key = make_certificate(tmp_path, "caller", "DNS:caller")
-    made = subprocess.run(
-        [DISCOVERY, "token", "new", "team", "--write", "dev/x", "--read", "dev/demo.*"],
-        capture_output=True, text=True, check=True)
-    (tmp_path / "auth.toml").write_text(made.stdout + """
+    tls, (own, own_key) = new_certificate(tmp_path), new_certificate(tmp_path, "DNS:caller")
+    acl = programs.save("acl.toml", """
         [certified]
         certificates = ["caller"]
         read = ["dev/demo.*"]
@@ -120,16 +105,10 @@ def test_tokens_and_certificates_give_their_rights(programs, tmp_path):
         addresses = ["127.0.0.2"]
         write = ["dev/demo.*"]
     """)
-    secure = f"127.0.0.1:{free_port()}"
-    node = start_node(programs, tmp_path, f"""{ON}
-        cluster.token = "the-token-of-the-nodes"
-        auth = {{mode = "enforce", file = "{tmp_path}/auth.toml"}}
-        [tls]
-        listen = "{secure}"
-        certificate = "{chain}"
-        key = "{key}"
-        client_ca = "{own}"
-    """)
+    token = new_token(acl, "team", "--write", "dev/x", "--read", "dev/demo.*")
+    secure, chain = free_address(), tls.chain
+    settings = f'{SETTINGS}{enforcing(acl)}{tls.listener(secure)}tls.client_ca = "{own}"'
+    node = Node(programs, settings).start()
     address = start_server(programs, "a")[1]
     form = f"zone=sh001&env=dev&appid=demo.hello&hostname=a&status=1&addrs=grpc://{address}"
     # curl offers HTTP/2 too, and must get HTTP/1.1.
@@ -138,30 +117,29 @@ def test_tokens_and_certificates_give_their_rights(programs, tmp_path):
         f"https://{secure}/discovery/register"])
     [refusal] = start_caller(programs, node)(1)
     assert "others may not read dev/demo.hello" in refusal
-    assert start_caller(programs, node, DISCOVERY_TOKEN=made.stderr.split()[-1])(1) == {"a": 1}
+    assert start_caller(programs, node, DISCOVERY_TOKEN=token)(1) == {"a": 1}
     assert start_caller(
         programs, f"https://{secure}", DISCOVERY_CA=str(chain), DISCOVERY_CERT=str(own),
         DISCOVERY_KEY=str(own_key))(1) == {"a": 1}
 
 
 def test_a_node_checks_the_health_of_real_servers(programs, tmp_path):
-    node = start_node(programs, tmp_path, 'consul.enabled = true\nchecks.allow = ["127.0.0.1"]')
+    node = Node(programs, 'consul.enabled = true\nchecks.allow = ["127.0.0.1"]').start()
     _, plain = start_server(programs, "a")
-    _, secure = start_server(programs, "b", *make_certificate(tmp_path, "b", "DNS:b"))
+    _, secure = start_server(programs, "b", *new_certificate(tmp_path, "DNS:b"))
     options = "interval=1s failures=1 initial=critical"
     for host, target in [("whole", "grpc"), ("named", f"grpc://{plain}/shop"),
                          ("unknown", f"grpc://{plain}/none"), ("untrusted", f"grpcs://{secure}")]:
         add(node, host, plain, **{"discovery.check": f"{target} {options}"})
     check = {"GRPC": f"{secure}/shop", "GRPCUseTLS": True, "TLSSkipVerify": True, "Interval": "1s"}
-    service = {"Name": "demo.hello", "ID": "tls", "Port": 1, "Check": check}
-    assert status_of("PUT", f"http://{node}/v1/agent/service/register", service) == 200
+    node.add_service(Name="demo.hello", ID="tls", Port=1, Check=check)
 
     def listed():
-        return {name.split("@")[0] for name in instances(node, "demo.hello", "dev")}
+        return {name.split("@")[0] for name in node.instances("demo.hello")}
     eventually(lambda: listed() == {"whole", "named", "tls"})
     with grpc.insecure_channel(plain) as channel:
         channel.unary_unary("/demo.Hello/Who")(b"\x08\x02")
     eventually(lambda: listed() == {"tls"})
-    text = get(f"http://{node}/discovery/fetch?appid=demo.hello&env=dev&status=3")
+    text = node.get("/discovery/fetch?appid=demo.hello&env=dev&status=3")
     for evidence in ["answers NOT_SERVING", "does not know the service", "is not accepted"]:
         assert evidence in text

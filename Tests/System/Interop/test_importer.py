@@ -1,15 +1,14 @@
 """The overlay of the importer's guide, with a real API server and EndpointSlice controller."""
-import json
 import os
 import re
 import shutil
 import subprocess
-import time
 
+import pytest
 import yaml
 
 from control_plane import ControlPlane
-from support import DISCOVERY, ROOT, eventually, get, instances, needs, post, register, start_node
+from harness import DISCOVERY, ROOT, eventually
 
 HERE = "/api/v1/namespaces/discovery"
 
@@ -26,13 +25,6 @@ def build_overlay(folder, *blocks):
     return {item["kind"]: item for item in yaml.safe_load_all(built)}
 
 
-def apply_overlay(api, folder):
-    items = build_overlay(folder, 0)
-    for kind, item in items.items():
-        assert api.create(item).headers["Warning"] is None, kind
-    return items
-
-
 def start_container(programs, api, items, node, secrets, log):
     """With the arguments, variables and files that a kubelet would give it."""
     env = {**items["ConfigMap"]["data"], "DISCOVERY_NODES": node, "PATH": os.environ["PATH"],
@@ -46,41 +38,41 @@ def start_container(programs, api, items, node, secrets, log):
         "--zone-map=east-b=sh002", env=env, stderr=log.open("a"))
 
 
-def new_token(api):
-    reply = api.call(f"{HERE}/serviceaccounts/discovery-importer/token", {"spec": {}})
-    return json.load(reply)["status"]["token"]
+def account_token(api):
+    path = f"{HERE}/serviceaccounts/discovery-importer/token"
+    return api.json("POST", path, {"spec": {}})["status"]["token"]
 
 
 def set_ready(api, number, is_ready):
     ips = [f"10.79.0.{number}", f"fd79::{number}"]
-    api.call(f"{HERE}/pods/p{number}/status", {"status": {
+    api.patch(f"{HERE}/pods/p{number}/status", {"status": {
         "phase": "Running", "podIP": ips[0], "podIPs": [{"ip": ip} for ip in ips],
-        "conditions": [{"type": "Ready", "status": str(is_ready)}]}}, "PATCH")
+        "conditions": [{"type": "Ready", "status": str(is_ready)}]}})
 
 
 def create_service(api):
     for zone in "ab":
         labels = {"topology.kubernetes.io/zone": f"east-{zone}"}
-        api.call("/api/v1/nodes", {"metadata": {"name": zone, "labels": labels}})
+        api.call("POST", "/api/v1/nodes", {"metadata": {"name": zone, "labels": labels}})
     for number in range(1, 6):
-        api.call(f"{HERE}/pods", {
+        api.call("POST", f"{HERE}/pods", {
             "metadata": {"name": f"p{number}", "labels": {"run": "hello"}},
             "spec": {"nodeName": "ab"[number == 1], "containers": [{"name": "c", "image": "i"}]}})
         set_ready(api, number, number < 5)
-    api.call(f"{HERE}/services", {
+    api.call("POST", f"{HERE}/services", {
         "metadata": {"name": "hello", "labels": {"discovery.app": "demo.hello"}},
         "spec": {"selector": {"run": "hello"}, "ipFamilyPolicy": "RequireDualStack", "ports": [
             {"name": "admin", "port": 70},
             {"name": "web", "port": 80, "targetPort": 8080, "appProtocol": "http"}]}})
 
 
-@needs("kustomize")
+@pytest.mark.needs("kustomize")
 def test_a_namespace_has_its_own_env(tmp_path):
     pod = build_overlay(tmp_path, 0, 1)["Deployment"]["spec"]["template"]["spec"]
     assert pod["containers"][0]["args"][-1] == "--env-map=staging=test"
 
 
-@needs("kustomize")
+@pytest.mark.needs("kustomize")
 def test_a_team_has_its_own_token_and_namespace(tmp_path):
     items = build_overlay(tmp_path, 2)
     container = items["Deployment"]["spec"]["template"]["spec"]["containers"][0]
@@ -95,63 +87,53 @@ def test_a_team_has_its_own_token_and_namespace(tmp_path):
         {"apiGroups": [""], "resources": ["services"], "verbs": ["list"]}]
 
 
-@needs("kube-apiserver", "kube-controller-manager", "kustomize", "etcd")
-def test_pods_are_imported_and_outlast_every_outage(programs, tmp_path):
-    api, node = ControlPlane(programs, tmp_path, "discovery"), start_node(programs, tmp_path)
-    controller, items = api.start_slice_controller(), apply_overlay(api, tmp_path)
-    secrets, log = tmp_path / "secrets", tmp_path / "importer.log"
-    secrets.mkdir()
-    shutil.copy(api.authority, secrets / "ca.crt")
-    (secrets / "token").write_text(new_token(api))
-    register(node, "demo.hello", "vm", "http://10.79.1.1:80", "prod", "sh001")
-    api.call(f"{HERE}/services", {
+@pytest.mark.long(60)
+@pytest.mark.needs("kube-apiserver", "kube-controller-manager", "kustomize", "etcd")
+def test_pods_are_imported_and_outlast_a_restart_of_the_api_server(programs, node, tmp_path):
+    """KubernetesImportTests has the importer's rules, with a stand-in for the API server."""
+    api, items = ControlPlane(programs, "discovery"), build_overlay(tmp_path, 0)
+    controller, log = api.start_slice_controller(), tmp_path / "importer.log"
+    for kind, item in items.items():
+        assert "Warning" not in api.create(item).headers, kind
+    token = programs.save("token", account_token(api))
+    shutil.copy(api.authority, token.with_name("ca.crt"))
+    api.call("POST", f"{HERE}/services", {
         "metadata": {"name": "db", "labels": {"discovery.app": "demo.db"}},
         "spec": {"ports": [{"port": 5432}]}})
-    importer = start_container(programs, api, items, node, secrets, log)
+    start_container(programs, api, items, node.address, token.parent, log)
     create_service(api)
 
+    def pods():
+        records = node.records("demo.hello", 1, env="prod")
+        return {name.split(".")[0]: each for name, each in records.items()}
+
     def wait_for(names):
-        eventually(lambda: sorted(
-            host.split(".")[0] for host in instances(node, "demo.hello", "prod")) == names.split(),
-            seconds=60)
+        eventually(lambda: sorted(pods()) == names.split(), seconds=60)
 
-    def read(route):
-        return json.loads(get(f"http://{node}/discovery/{route}&env=prod&appid=demo.hello"))["data"]
-
-    wait_for("p1 p2 p3 p4 vm")
-    eventually(lambda: read("fetch?status=1")["instances"]["sh002"][0]["addrs"] == [
+    wait_for("p1 p2 p3 p4")
+    assert pods()["p1"]["zone"] == "sh002"
+    eventually(lambda: pods()["p1"]["addrs"] == [
         "http://10.79.0.1:8080", "admin://10.79.0.1:70", "http://[fd79::1]:8080",
         "admin://[fd79::1]:70"])
+    # Only a real server shows that the role may list Services, and that slices get their labels.
     eventually(lambda: "discovery/db has no selector" in log.read_text())
-    post(node, "evacuate", machine="b", seconds=60, reason="test")
-    wait_for("p2 p3 p4 vm")
-    post(node, "evacuate", machine="b", revoke="true")
-    for label, first in [("admin", "admin://10.79.0.1:70"), (None, "http://10.79.0.1:8080")]:
-        labels = {"discovery.port": label}
-        api.call(f"{HERE}/services/hello", {"metadata": {"labels": labels}}, "PATCH")
-        eventually(lambda: first in instances(node, "demo.hello", "prod").values())
-    begin = time.monotonic()
+    api.patch(f"{HERE}/services/hello", {"metadata": {"labels": {"discovery.port": "admin"}}})
+    eventually(lambda: pods()["p1"]["addrs"][0] == "admin://10.79.0.1:70")
     set_ready(api, 5, True)
-    api.call(f"{HERE}/pods/p4", method="DELETE")
-    wait_for("p1 p2 p3 p5 vm")
-    print(f"two changes took {time.monotonic() - begin:.2f} s")
+    api.call("DELETE", f"{HERE}/pods/p4")
+    wait_for("p1 p2 p3 p5")
 
-    (secrets / "token").write_text("expired")
-    for process in [controller, api.server]:
-        process.kill()
-        process.wait()
+    token.write_text("expired")
+    controller.kill()
+    api.kill()
     eventually(lambda: "cannot connect" in log.read_text())
-    importer.kill()
-    importer.wait()
-    start_container(programs, api, items, node, secrets, log)
-    api.start()
-    api.start_slice_controller()
-    eventually(lambda: "HTTP status 401: Unauthorized" in log.read_text(), seconds=30)
+    api.start().start_slice_controller()
+    eventually(lambda: "HTTP status 401: Unauthorized" in log.read_text(), seconds=60)
     set_ready(api, 3, False)
-    (secrets / "token").write_text(new_token(api))
-    register(node, "demo.hello", "vm", "http://10.79.1.1:80", "prod", "sh001")
-    wait_for("p1 p2 p5 vm")
-    assert "cancelled" not in [event["kind"] for event in read("why?")["events"]]
+    token.write_text(account_token(api))
+    wait_for("p1 p2 p5")
+    events = node.read("why", env="prod", appid="demo.hello")["events"]
+    assert {each["hostname"][:2] for each in events if each["kind"] == "cancelled"} <= {"p4"}
 
-    api.call(f"{HERE}/services/hello", {"metadata": {"labels": {"discovery.app": None}}}, "PATCH")
-    wait_for("vm")
+    api.patch(f"{HERE}/services/hello", {"metadata": {"labels": {"discovery.app": None}}})
+    wait_for("")

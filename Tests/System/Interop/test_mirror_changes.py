@@ -1,56 +1,37 @@
 """`discovery mirror consul` while a real Consul changes, restarts and limits its rate."""
-import json
 import random
 import subprocess
 
 import pytest
 
-from mirrors import Mirror, Proxy, Reader, listed, run, start_target
-from replies import send
-from support import eventually, free_port, get, needs
+from harness import eventually, free_port
+from mirrors import Mirror, Proxy, Reader, listed, once
+from servers import Consul
 
-pytestmark = needs("consul")
+pytestmark = pytest.mark.needs("consul")
 SERVICES = ["web", "web-canary", "pay", "db"]
 
 
-class Server:
+class Source(Consul):
     """A Consul without ACLs, which keeps its data over a restart unless it is told not to."""
 
-    def __init__(self, programs, folder, **more):
-        self.programs, self.folder, port = programs, folder, free_port()
-        self.address = f"127.0.0.1:{port}"
-        self.url = f"http://{self.address}"
-        ports = {"http": port, "server": free_port(), "serf_lan": free_port(), "serf_wan": -1,
-                 "dns": -1} | more.pop("ports", {})
-        self.settings = {
-            "server": True, "bootstrap": True, "datacenter": "sh001", "bind_addr": "127.0.0.1",
-            "node_name": "server", "ports": ports, "log_level": "err",
-            "disable_update_check": True, "performance": {"raft_multiplier": 1},
-            "data_dir": str(folder / "consul")} | more
-        self.start()
-
-    def save(self):
-        (self.folder / "consul.json").write_text(json.dumps(self.settings))
-        return self.folder / "consul.json"
-
-    def start(self):
-        self.process = self.programs.start("consul", "agent", "-config-file", self.save())
-        eventually(lambda: "consul" in get(f"{self.url}/v1/catalog/services"), 40)
+    def __init__(self, programs, **more):
+        super().__init__(
+            programs, server=True, bootstrap=True, node_name="server",
+            performance={"raft_multiplier": 1}, data_dir=str(programs.new_folder()), **more)
 
     def restart(self, is_empty):
-        self.process.kill()
-        self.process.wait()
+        self.kill()
         if is_empty:
-            self.settings["data_dir"] += "-next"
+            self.configure(data_dir=str(self.programs.new_folder()))
         self.start()
 
     def limit(self, rate, burst):
-        self.settings["limits"] = {"rpc_rate": rate, "rpc_max_burst": burst}
-        self.save()
+        self.configure(limits={"rpc_rate": rate, "rpc_max_burst": burst})
         self.put("agent/reload")
 
     def put(self, path, body=None):
-        eventually(lambda: send(self.address, "PUT", f"/v1/{path}", body).status == 200, 30)
+        eventually(lambda: self.call("PUT", f"/v1/{path}", body), 30)
 
     def add(self, key, name, status=None, **service):
         check = {"CheckID": key, "Name": "up", "ServiceID": key, "Status": status}
@@ -63,13 +44,8 @@ class Server:
 
 
 @pytest.fixture
-def consul(programs, tmp_path):
-    return Server(programs, tmp_path)
-
-
-@pytest.fixture
-def node(programs, tmp_path):
-    return start_target(programs, tmp_path)
+def consul(programs):
+    return Source(programs)
 
 
 def copies(*keys):
@@ -129,6 +105,7 @@ class Changes:
                    == (keys(name), keys(name, "critical")) for name in SERVICES)
 
 
+@pytest.mark.long(70)
 @pytest.mark.parametrize("seed", [1, 2])
 def test_the_mirror_converges_after_each_random_change(programs, consul, node, seed):
     changes = Changes(consul, seed)
@@ -142,7 +119,7 @@ def test_the_mirror_converges_after_each_random_change(programs, consul, node, s
         print(change.__name__, changes.held)
         change()
         eventually(lambda: changes.is_at(node), 60)
-        eventually(lambda: run("consul", consul.url, node, "--dry-run").stdout.startswith(
+        eventually(lambda: once("consul", consul.url, node, "--dry-run").stdout.startswith(
             f"no differences in {len(changes.held)} instance"), 60)
 
 
@@ -170,7 +147,7 @@ def test_more_services_than_the_rate_limit_has_room_for_are_copied(programs, con
     assert mirror.mentions("slows down") == 1 and not mirror.mentions("trying again")
     assert 0 < proxy.statuses.count(429) < proxy.statuses.count(200) / 2
     mirror.process.kill()
-    assert run("consul", consul.url, node, "--dry-run").returncode == 0
+    assert once("consul", consul.url, node, "--dry-run").returncode == 0
 
 
 def test_a_service_that_cannot_be_read_holds_up_no_other(programs, consul, node):
@@ -185,7 +162,7 @@ def test_a_service_that_cannot_be_read_holds_up_no_other(programs, consul, node)
         mirror.says("pay cannot be read")
         consul.remove("a")
         eventually(lambda: listed(node, "web") == copies("c"))
-        assert run("consul", proxy.url, node, "--dry-run").returncode == 3
+        assert once("consul", proxy.url, node, "--dry-run").returncode == 3
 
 
 def test_a_list_ends_although_a_blocking_query_keeps_failing(programs, consul, node):
@@ -202,12 +179,12 @@ def test_a_source_that_becomes_a_node_is_not_copied(programs, consul, node):
     proxy = Proxy(consul.address)
     mirror = Mirror(programs, "consul", proxy.url, node, "--keep-missing", "1s")
     eventually(lambda: listed(node, "web"))
-    send(node, "PUT", "/v1/agent/service/register", {"Name": "moved", "Address": "10.1.0.2"})
+    node.send("PUT", "/v1/agent/service/register", {"Name": "moved", "Address": "10.1.0.2"})
     proxy.target = node
     consul.process.kill()
     # The node may hold a blocking query with Consul's index to its end.
     mirror.says("is a Discovery node", 60)
-    send(node, "PUT", "/v1/agent/service/deregister/moved")
+    node.send("PUT", "/v1/agent/service/deregister/moved")
     assert (listed(node, "moved"), listed(node, "web")) == ([], copies("a"))
 
 
@@ -215,23 +192,23 @@ def test_the_variables_of_the_consul_command_are_taken_or_named(programs, node, 
     for words in ["ca", "create"], ["cert", "create", "-server", "-dc", "sh001"]:
         subprocess.run(["consul", "tls", *words], cwd=tmp_path, check=True)
     port, own = free_port(), tmp_path / "sh001-server-consul-0"
-    consul = Server(
-        programs, tmp_path, ports={"https": port}, addresses={"https": "127.0.0.2"},
+    consul = Source(
+        programs, ports={"https": port}, addresses={"https": "127.0.0.2"},
         cert_file=f"{own}.pem", key_file=f"{own}-key.pem")
     consul.add("a", "web")
 
-    def attempt(url, **variables):
+    def compare(url, **variables):
         env = {f"CONSUL_{name}": str(value) for name, value in variables.items()}
-        return run("consul", url, node, "--dry-run", env=env)
+        return once("consul", url, node, "--dry-run", env=env)
 
     url, ca = f"https://127.0.0.2:{port}", tmp_path / "consul-agent-ca.pem"
-    assert attempt(url, CACERT=ca, TLS_SERVER_NAME="server.sh001.consul").returncode == 1
-    assert attempt(url, CACERT=ca, TLS_SERVER_NAME="server.other.consul").returncode == 3
-    ignored = attempt(url, CAPATH=tmp_path, HTTP_SSL_VERIFY="false")
+    assert compare(url, CACERT=ca, TLS_SERVER_NAME="server.sh001.consul").returncode == 1
+    assert compare(url, CACERT=ca, TLS_SERVER_NAME="server.other.consul").returncode == 3
+    ignored = compare(url, CAPATH=tmp_path, HTTP_SSL_VERIFY="false")
     assert (ignored.returncode, ignored.stderr.count("is ignored")) == (3, 2)
     proxy = Proxy(consul.address)
     # Only Consul Enterprise has namespaces.
-    refused = attempt(proxy.url, HTTP_AUTH="ann:5%20", NAMESPACE="shop", PARTITION="east")
+    refused = compare(proxy.url, HTTP_AUTH="ann:5%20", NAMESPACE="shop", PARTITION="east")
     assert refused.returncode == 3 and "Enterprise" in refused.stderr
     (target, headers), = [each for each in proxy.requests if "catalog/services" in each[0]]
     assert "ns=shop&partition=east" in target and headers["Authorization"] == "Basic YW5uOjUlMjA="

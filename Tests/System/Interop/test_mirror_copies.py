@@ -1,25 +1,16 @@
 """What becomes of copies when their mirror restarts, is renamed, or loses its source."""
 import json
-import subprocess
 
 import pytest
 
-from mirrors import Mirror, Proxy, listed, run, start_target
-from replies import send
-from support import DISCOVERY, eventually, free_port, get, post, register
+from harness import Node, enforcing, eventually, free_port, new_token
+from mirrors import SETTINGS, Mirror, Proxy, listed, once
 from test_mirror_eureka import Eureka, shop
 
 
 @pytest.fixture
-def node(programs, tmp_path):
-    return start_target(programs, tmp_path)
-
-
-@pytest.fixture
 def eureka():
-    eureka = Eureka("empty")
-    eureka.show(shop(), shop(app="PAY", instanceId="pay-1"))
-    return eureka
+    return Eureka().show(shop(), shop(app="PAY", instanceId="pay-1"))
 
 
 def copy_once(programs, eureka, node, *flags, env=None):
@@ -32,14 +23,13 @@ def copy_once(programs, eureka, node, *flags, env=None):
 def test_a_restart_during_the_outage_of_a_zone_changes_no_copy(
         programs, eureka, node, flags, metadata):
     def stored():
-        reply = json.loads(get(f"http://{node}/discovery/fetch?appid=shop&env=dev&status=3"))
-        return reply["data"]["instances"]
+        return node.read("fetch", appid="shop", status=3)["instances"]
 
     eureka.show(shop(metadata=metadata))
-    register(node, "infra.discovery", "peer", f"http://127.0.0.1:{free_port()}", "dev", "b")
+    node.register("infra.discovery", "peer", f"http://127.0.0.1:{free_port()}", "b")
     copy_once(programs, eureka, node, *(flags or ["--zone", "b"]))
     before = stored()
-    post(node, "cancel", env="dev", zone="b", appid="infra.discovery", hostname="peer")
+    node.cancel("infra.discovery", "peer", "b")
     copy_once(programs, eureka, node, *flags)
     assert list(before) == ["b"] and stored() == before
 
@@ -48,52 +38,43 @@ def test_the_copies_of_an_abandoned_name_are_not_compared_but_can_be_pruned(prog
     copy_once(programs, eureka, node)
     eureka.show(shop(instanceId="shop-2"))
     copy_once(programs, eureka, node, "--name", "east")
-    compared = run("eureka", eureka.url, node, "--dry-run", "--name", "east")
+    compared = once("eureka", eureka.url, node, "--dry-run", "--name", "east")
     assert compared.returncode == 0 and "under another --name" in compared.stderr
-    assert run("eureka", eureka.url, node, "--prune", "--force").returncode == 0
+    assert once("eureka", eureka.url, node, "--prune", "--force").returncode == 0
     assert listed(node, "shop") + listed(node, "pay") == ["shop-2~mirror.east"]
 
 
 def test_a_eureka_that_becomes_a_node_is_not_copied(programs, eureka, node):
-    proxy = Proxy(f"127.0.0.1:{eureka.server_port}")
+    proxy = Proxy(eureka.address)
     mirror = Mirror(programs, "eureka", f"{proxy.url}/eureka", node)
     eventually(lambda: listed(node, "shop"))
-    moved = {"instance": shop(app="MOVED", instanceId="moved-1")}
-    assert send(node, "POST", "/eureka/apps/MOVED", moved).status == 204
+    node.add_eureka(shop(app="MOVED", instanceId="moved-1"))
     # A new node that has given no list refuses deltas.
-    assert send(node, "GET", "/eureka/apps").status == 200
+    assert node.send("GET", "/eureka/apps").status == 200
     proxy.target = node
     mirror.says("is a Discovery node")
-    assert send(node, "DELETE", "/eureka/apps/MOVED/moved-1").status == 200
+    assert node.send("DELETE", "/eureka/apps/MOVED/moved-1").status == 200
     assert (listed(node, "moved"), listed(node, "shop")) == ([], ["shop-1~mirror.eureka"])
 
 
 def test_a_eureka_that_has_just_started_is_not_blamed_on_the_credentials_alone(eureka, node):
     eureka.responses["/eureka/apps"] = (403, "")
-    assert "has started without data" in run("eureka", eureka.url, node, "--dry-run").stderr
+    assert "has started without data" in once("eureka", eureka.url, node, "--dry-run").stderr
 
 
 class TestTokenForSomeApps:
     @pytest.fixture
-    def node(self, programs, tmp_path):
+    def node(self, programs):
         """`self.all` may read and write every app, and `self.team` only shop."""
-        def token(name, apps):
-            made = subprocess.run(
-                [DISCOVERY, "token", "new", name, "--write", apps, "--read", apps, "--file", acl,
-                 "--json"], check=True, capture_output=True)
-            return {"DISCOVERY_TOKEN": json.loads(made.stdout)["token"]}
-
-        acl = tmp_path / "acl.toml"
-        acl.write_text('[others]\nread = ["dev/*"]\n')
-        self.all, self.team = token("mirror", "dev/*"), token("team", "dev/shop")
-        return start_target(programs, tmp_path, f"""
-            auth = {{mode = "enforce", file = "{acl}"}}
-            cluster.token = "a-token-of-the-cluster"
-            """)
+        acl = programs.save("acl.toml", '[others]\nread = ["dev/*"]\n')
+        self.all, self.team = (
+            {"DISCOVERY_TOKEN": new_token(acl, name, "--write", apps, "--read", apps)}
+            for name, apps in [("mirror", "dev/*"), ("team", "dev/shop")])
+        return Node(programs, SETTINGS + enforcing(acl)).start()
 
     def test_a_mirror_cannot_tell_unless_it_names_its_services(self, programs, eureka, node):
         def attempt(*flags):
-            done = run("eureka", eureka.url, node, *flags, env=self.team)
+            done = once("eureka", eureka.url, node, *flags, env=self.team)
             assert (done.returncode == 3) == ("could not tell" in done.stderr), done.stderr
             return done.returncode, done.stdout
 
@@ -113,16 +94,14 @@ class TestTokenForSomeApps:
 
     def test_pods_and_files_cannot_tell(self, node, tmp_path):
         def attempt(*words):
-            done = subprocess.run(
-                [DISCOVERY, *words, "--server", node], env=self.team | {"DEPLOY_ENV": "dev"},
-                capture_output=True, text=True)
+            done = node.attempt(*words, **self.team, DEPLOY_ENV="dev")
             return done.returncode, "could not tell" in done.stderr
 
         pod = {"env": "dev", "zone": "sh001", "appid": "pay", "hostname": "pod", "status": 1,
                "addrs": ["http://10.1.0.1:80"], "metadata": {"discovery.source": "kubernetes/east"}}
         file = tmp_path / "pods.jsonl"
         file.write_text(json.dumps(pod))
-        subprocess.run([DISCOVERY, "import", file, "--server", node], env=self.all, check=True)
+        node.run("import", file, **self.all)
         assert attempt("kubernetes", "import", "--cluster", "east", "--prune") == (3, True)
         file.write_text(json.dumps(pod | {"version": "2"}))
         assert attempt("import", file, "--update", "--dry-run") == (3, True)

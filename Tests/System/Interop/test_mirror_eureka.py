@@ -3,21 +3,17 @@ import base64
 import contextlib
 import copy
 import gzip
-import http.server
 import json
-import ssl
-import subprocess
-import threading
 import time
+from functools import partial
 
 import pytest
 
-from mirrors import Mirror, Reader, listed, run, start_target
-from replies import send
-from support import eventually, free_port, get, post, register, status_of
+from harness import (
+    Node, Refused, Response, StandIn, eventually, free_port, native_target, new_certificate)
+from mirrors import SETTINGS, Mirror, Reader, listed, once
 from test_recordings import FOLDER
 
-AS_JSON = {"Accept": "application/json"}
 RECORDED = {
     (each["case"], each["request"].split()[1]): (each["status"], json.dumps(each["body"]))
     for each in map(json.loads, (FOLDER / "eureka/server.jsonl").read_text().splitlines())}
@@ -31,19 +27,23 @@ def instances(reply):
     return [each for app in reply["applications"]["application"] for each in app["instance"]]
 
 
-class Eureka(http.server.ThreadingHTTPServer):
+class Eureka(StandIn):
     """Gives the responses of one case of the recording at a time."""
 
-    daemon_threads = True
-
-    def __init__(self, case, context=None):
-        super().__init__(("127.0.0.1", 0), Handler)
-        if context:
-            self.socket = context.wrap_socket(self.socket, server_side=True)
-        self.url = f"http{'s' if context else ''}://127.0.0.1:{self.server_port}/eureka"
+    def __init__(self, case="empty", context=None):
         self.login, self.requests, self.delay = None, [], 0
         self.play(case)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        super().__init__(self.replay, tls=context)
+        self.url += "/eureka"
+
+    def replay(self, request):
+        self.requests.append(request.headers)
+        time.sleep(self.delay)
+        status, body = self.responses.get(request.path, (404, ""))
+        if self.login not in (None, request.headers["Authorization"]):
+            status, body = RECORDED["basic auth: wrong", "/eureka/apps"]
+        packed = gzip.compress(body.encode(errors="surrogateescape"))
+        return Response(status, packed, {"Content-Encoding": "gzip"})
 
     def play(self, case):
         self.responses = {path: reply for (name, path), reply in RECORDED.items() if name == case}
@@ -54,33 +54,11 @@ class Eureka(http.server.ThreadingHTTPServer):
         self.responses = {
             "/eureka/apps": (200, json.dumps({"applications": {"application": apps}})),
             "/eureka/apps/delta": (403, "")}
+        return self
 
     def await_reads(self, count):
         total = len(self.requests) + count
         eventually(lambda: len(self.requests) >= total, 30)
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.server.requests.append(self.headers)
-        time.sleep(self.server.delay)
-        status, body = self.server.responses.get(self.path, (404, ""))
-        if self.server.login not in (None, self.headers["Authorization"]):
-            status, body = RECORDED["basic auth: wrong", "/eureka/apps"]
-        packed = gzip.compress(body.encode(errors="surrogateescape"))
-        self.send_response(status)
-        self.send_header("Content-Encoding", "gzip")
-        self.send_header("Content-Length", str(len(packed)))
-        self.end_headers()
-        self.wfile.write(packed)
-
-    def log_message(self, *_):
-        pass
-
-
-@pytest.fixture
-def node(programs, tmp_path):
-    return start_target(programs, tmp_path)
 
 
 def seen(reply):
@@ -93,7 +71,7 @@ def seen(reply):
 
 
 def at(node):
-    return seen(json.loads(get(f"http://{node}/eureka/apps", AS_JSON)))
+    return seen(node.json("GET", "/eureka/apps"))
 
 
 def shop(**more):
@@ -106,7 +84,7 @@ def test_clients_get_the_same_apps_from_both(programs, node):
     for case in ("one instance", "several", "each status and override", "after cancel"):
         eureka.play(case)
         eventually(lambda: at(node) == seen(recorded(case)))
-        assert run("eureka", eureka.url, node, "--dry-run").returncode == 0
+        assert once("eureka", eureka.url, node, "--dry-run").returncode == 0
         for each in instances(recorded(case)):
             serving = listed(node, each["app"].lower(), status=1)
             is_up = f"{each['instanceId']}~mirror.eureka" in serving
@@ -114,14 +92,13 @@ def test_clients_get_the_same_apps_from_both(programs, node):
     eureka.play("after expiry")
     gone = instances(recorded("after expiry", "/eureka/apps/delta"))[0]["instanceId"]
     eventually(lambda: gone not in at(node))
-    assert len(json.loads(get(f"http://{node}/v1/health/service/shop?passing"))) == 1
+    assert len(node.json("GET", "/v1/health/service/shop?passing")) == 1
     assert not any("of-the-nodes" in str(headers) for headers in eureka.requests)
 
 
 def test_a_list_that_is_cut_off_behind_known_instances_removes_nothing(programs, node):
-    eureka = Eureka("empty")
     records = [shop(instanceId=f"i{number}") for number in range(3)]
-    eureka.show(*records)
+    eureka = Eureka().show(*records)
     Mirror(programs, "eureka", eureka.url, node)
     eventually(lambda: len(at(node)) == 3)
     whole = eureka.responses["/eureka/apps"][1]
@@ -145,7 +122,7 @@ def test_a_restarted_server_removes_nothing_until_it_has_refilled(programs, node
         mirror.says("HTTP status 401")
         eureka.play("just restarted, while shop-1 lives")
         mirror.says("keeping 3 instances")
-        assert run("eureka", eureka.url, node, "--dry-run").returncode == 3
+        assert once("eureka", eureka.url, node, "--dry-run").returncode == 3
         # A read takes a second, so the server has been empty for longer than copies are kept.
         eureka.await_reads(8)
         eureka.play("restarted, shop-1 has registered again")
@@ -154,9 +131,8 @@ def test_a_restarted_server_removes_nothing_until_it_has_refilled(programs, node
 
 
 def test_without_deltas_a_single_removal_arrives_but_no_mass_removal(programs, node):
-    eureka = Eureka("empty")
     records = [shop(instanceId=f"shop-{number}") for number in range(6)]
-    eureka.show(*records)
+    eureka = Eureka().show(*records)
     mirror = Mirror(programs, "eureka", eureka.url, node)
     eventually(lambda: len(listed(node, "shop")) == 6)
     eureka.show(*records[1:])
@@ -174,30 +150,26 @@ def test_a_provider_registers_although_its_copy_is_listed(programs, node):
     Mirror(programs, "eureka", eureka.url, node)
     eventually(lambda: len(at(node)) == 2)
     assert "go-1" not in at(node) and at(node)["shop-1"][0] == {"zone": "b"}
-    url = f"http://{node}/eureka/apps/SHOP/shop-1"
+    path = "/eureka/apps/SHOP/shop-1"
     with Reader(lambda: listed(node, "shop"), ["shop-1~mirror.eureka"], ["shop-1"]):
-        moved = json.dumps({"instance": own | {"ipAddr": "10.9.9.9", "hostName": "10.9.9.9"}})
-        headers = {"Content-Type": "application/json"}
-        assert send(node, "POST", "/eureka/apps/SHOP", moved, headers).status == 204
-        assert listed(node, "shop") == ["shop-1"] and status_of("PUT", url) == 200
-        delta = instances(json.loads(get(f"http://{node}/eureka/apps/delta", AS_JSON)))
+        node.add_eureka(own | {"ipAddr": "10.9.9.9", "hostName": "10.9.9.9"})
+        assert listed(node, "shop") == ["shop-1"] and node.send("PUT", path).status == 200
+        delta = instances(node.json("GET", "/eureka/apps/delta"))
         assert [each["actionType"] for each in delta if each["app"] == "SHOP"] == ["ADDED"]
-        assert status_of("DELETE", url) == 200
-    assert status_of("GET", url) == status_of("PUT", url) == 404
+        assert node.send("DELETE", path).status == 200
+    assert node.send("GET", path).status == node.send("PUT", path).status == 404
     assert listed(node, "shop") == ["shop-1~mirror.eureka"]
 
 
 def test_a_kratos_provider_that_moves_is_listed_once(programs, node):
-    eureka = Eureka("empty")
     own = shop(metadata={"agent": "go-eureka-client"})
-    eureka.show(own)
-    Mirror(programs, "eureka", eureka.url, node)
+    Mirror(programs, "eureka", Eureka().show(own).url, node)
     eventually(lambda: list(at(node)) == ["shop-1-copy"])
-    body, headers = json.dumps({"instance": own}), {"Content-Type": "application/json"}
-    assert send(node, "POST", "/eureka/apps/SHOP", body, headers).status == 204
+    node.add_eureka(own)
     assert list(at(node)) == ["shop-1"]
 
 
+@pytest.mark.long(35)
 def test_a_list_that_lags_behind_its_delta_is_read_again(programs, node):
     """One instance has replaced another, so the hash is the same."""
     eureka = Eureka("one instance")
@@ -210,37 +182,35 @@ def test_a_list_that_lags_behind_its_delta_is_read_again(programs, node):
 
 
 def test_a_zone_that_joins_later_gets_its_copies(programs, node):
-    eureka = Eureka("empty")
-    eureka.show(shop(metadata={"zone": "b"}))
+    eureka = Eureka().show(shop(metadata={"zone": "b"}))
     Mirror(programs, "eureka", eureka.url, node)
     eventually(lambda: listed(node, "shop"))
-    register(node, "infra.discovery", "peer", f"http://127.0.0.1:{free_port()}", "dev", "b")
+    node.register("infra.discovery", "peer", f"http://127.0.0.1:{free_port()}", "b")
     # A difference at the node begins the mirror's next round.
-    post(node, "cancel", env="dev", zone="sh001", appid="shop", hostname="shop-1~mirror.eureka")
-    url = f"http://{node}/discovery/fetch?appid=shop&env=dev&status=3"
-    eventually(lambda: '"zone":"b"' in get(url) and '"zone":"sh001"' not in get(url), 30)
+    node.cancel("shop", "shop-1~mirror.eureka")
+    fetch = partial(node.get, native_target("fetch", appid="shop", status=3))
+    eventually(lambda: '"zone":"b"' in fetch() and '"zone":"sh001"' not in fetch(), 30)
 
 
-def fill(node: str, size: int, count: int = 1_000) -> str:
+def fill(node, size, count=1_000):
     """Registers instances until the node refuses one, and returns the last that it has taken."""
     taken = ""
-    with contextlib.suppress(AssertionError):
+    with contextlib.suppress(Refused):
         for name in (f"{size}-{number}" for number in range(count)):
-            register(node, "filler", name, "tcp://a.invalid:1", "dev", "sh001", {"a": "x" * size})
+            node.register("filler", name, "tcp://a.invalid:1", metadata={"a": "x" * size})
             taken = name
     return taken
 
 
-def test_a_full_node_gets_room_when_a_missing_copy_has_had_its_time(programs, tmp_path):
+def test_a_full_node_gets_room_when_a_missing_copy_has_had_its_time(programs):
     """Each refusal ends the mirror's round, which must not stop the count."""
-    node = start_target(programs, tmp_path, "limits.memory_megabytes = 64\n")
+    node = Node(programs, SETTINGS + "limits.memory_megabytes = 64\n").start()
     # The last instance may exceed the limit, so it is a small one. Then some of six copies fit.
     room = fill(node, 3_000, count=1)
-    post(node, "cancel", env="dev", zone="sh001", appid="filler", hostname=fill(node, 55_000))
+    node.cancel("filler", fill(node, 55_000))
     fill(node, 0)
-    post(node, "cancel", env="dev", zone="sh001", appid="filler", hostname=room)
-    eureka = Eureka("empty")
-    eureka.show(*[shop(instanceId=f"old-{number}") for number in range(6)])
+    node.cancel("filler", room)
+    eureka = Eureka().show(*[shop(instanceId=f"old-{number}") for number in range(6)])
     mirror = Mirror(programs, "eureka", eureka.url, node, "--keep-missing", "3s")
     eventually(lambda: listed(node, "shop") and mirror.gauge("instances_refused"))
     eureka.delay = 0.4
@@ -249,22 +219,20 @@ def test_a_full_node_gets_room_when_a_missing_copy_has_had_its_time(programs, tm
 
 
 def test_a_record_that_cannot_be_mirrored_is_named_once_and_stops_no_other(programs, node):
-    eureka = Eureka("empty")
-    eureka.show(
+    eureka = Eureka().show(
         shop(), shop(instanceId="no-port", port={"$": -1, "@enabled": "true"}),
         shop(instanceId="large", metadata={"text": "x" * 70_000}),
         shop(instanceId="reserved", metadata={"discovery.check": "http://10.0.0.9/"}))
     mirror = Mirror(programs, "eureka", eureka.url, node)
     eventually(lambda: listed(node, "shop") == ["reserved~mirror.eureka", "shop-1~mirror.eureka"])
-    assert "10.0.0.9" not in get(f"http://{node}/discovery/fetch?appid=shop&env=dev&status=3")
+    assert "10.0.0.9" not in node.get("/discovery/fetch?appid=shop&env=dev&status=3")
     eureka.await_reads(3)
     assert [mirror.mentions(name) for name in ("no-port", "large~", "SHOP reserved")] == [1, 1, 1]
-    assert run("eureka", eureka.url, node, "--dry-run").returncode == 1
+    assert once("eureka", eureka.url, node, "--dry-run").returncode == 1
 
 
 def test_a_response_that_is_no_utf8_is_not_copied(programs, node):
-    eureka = Eureka("empty")
-    eureka.show(shop(metadata={"city": "CITY"}))
+    eureka = Eureka().show(shop(metadata={"city": "CITY"}))
     status, body = eureka.responses["/eureka/apps"]
     eureka.responses["/eureka/apps"] = (status, body.replace("CITY", "K\udcf6ln"))
     Mirror(programs, "eureka", eureka.url, node).says("the response is not valid UTF-8: line 1")
@@ -272,26 +240,21 @@ def test_a_response_that_is_no_utf8_is_not_copied(programs, node):
 
 
 def test_the_password_and_the_ca(node, tmp_path):
-    key, certificate, password = (tmp_path / name for name in ("key", "ca.crt", "password"))
-    subprocess.run([
-        "openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj", "/CN=eureka",
-        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(certificate, key)
-    eureka = Eureka("several", context)
+    tls, password = new_certificate(tmp_path), tmp_path / "password"
+    eureka = Eureka("several", tls.context())
     eureka.login = "Basic " + base64.b64encode(b"admin:p@ss:w/rd").decode()
     password.write_bytes(b"\xef\xbb\xbfp@ss:w/rd\r\n")
 
     def attempt(login, *more):
         """1: the mirror has read the instances, which the node lacks."""
-        result = run("eureka", eureka.url.replace("//", f"//{login}@"), node, "--dry-run", *more)
+        result = once("eureka", eureka.url.replace("//", f"//{login}@"), node, "--dry-run", *more)
         assert "w/rd" not in result.stderr
         return result.returncode
 
-    assert attempt("admin:p%40ss:w%2Frd", "--ca", certificate) == 1
-    assert attempt("admin:p@ss:w/rd", "--ca", certificate) == 1
-    assert attempt("admin", "--password-file", password, "--ca", certificate) == 1
-    assert attempt("admin:wrong-w/rd", "--ca", certificate) == 3
+    assert attempt("admin:p%40ss:w%2Frd", "--ca", tls.chain) == 1
+    assert attempt("admin:p@ss:w/rd", "--ca", tls.chain) == 1
+    assert attempt("admin", "--password-file", password, "--ca", tls.chain) == 1
+    assert attempt("admin:wrong-w/rd", "--ca", tls.chain) == 3
     assert attempt("admin:p@ss:w/rd") == 3
 
 
@@ -299,5 +262,5 @@ def test_the_password_and_the_ca(node, tmp_path):
     ("/wrong", [], 3, "check the URL"), (",http://b/eureka", [], 4, "one address"),
     ("", ["--service", ""], 64, "--service must be"), ("", ["--ca", "x"], 4, "https://")])
 def test_a_mistake_is_named(node, suffix, flags, code, text):
-    result = run("eureka", Eureka("several").url + suffix, node, "--dry-run", *flags)
+    result = once("eureka", Eureka("several").url + suffix, node, "--dry-run", *flags)
     assert result.returncode == code and text in result.stderr

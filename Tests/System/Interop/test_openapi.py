@@ -8,7 +8,7 @@ import schemathesis
 from schemathesis.specs.openapi.checks import (
     content_type_conformance, response_schema_conformance, status_code_conformance)
 
-from support import DISCOVERY, ROOT, eventually, get, register, start_node
+from harness import DISCOVERY, ROOT, Node, eventually
 
 # The other checks expect a refusal to have an HTTP status of its own.
 CHECKS = [status_code_conformance, content_type_conformance, response_schema_conformance]
@@ -35,7 +35,7 @@ def strict(part):
 class API:
     def __init__(self, programs, folder, shape="object"):
         # With these limits, even the largest generated request reaches the registry.
-        self.node = start_node(programs, folder, f"""
+        self.node = Node(programs, f"""
             checks.detect_crashes = false
             polls.hold_seconds = 1
             limits.head_bytes_max = 1048576
@@ -43,8 +43,8 @@ class API:
             log.level = "warning"
             store.folder = "{folder}/store"
             scheduler.folder = "{ROOT}/config/schedulers"
-            scheduler.shape = "{shape}"\n""")
-        self.file = strict(json.loads(get(f"http://{self.node}/discovery/openapi.json")))
+            scheduler.shape = "{shape}"\n""").start()
+        self.file = strict(self.node.json("GET", "/discovery/openapi.json"))
         self.schema = schemathesis.openapi.from_dict(self.file)
 
     def call(self, route, code, values, media_type=FORM):
@@ -182,8 +182,9 @@ def test_rules_of_every_kind(api, media_type):
             api.call(route, code, {**order, "revoke": True}, media_type)
 
 
+@pytest.mark.long(40)
 def test_generated_requests(api, tmp_path):
-    register(api.node, "demo.hello", "host-1", "http://10.0.0.1:8080", "dev", "sh001")
+    api.node.register("demo.hello", "host-1", "http://10.0.0.1:8080")
     (tmp_path / "openapi.json").write_text(json.dumps(api.file))
     subprocess.run([
         "schemathesis", "run", "openapi.json", "--url", f"http://{api.node}",

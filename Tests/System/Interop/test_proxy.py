@@ -1,24 +1,21 @@
 """docs/guides/proxy.md, with a real nginx before three nodes. Its network 10.1 becomes 127.1."""
-import http.client
 import json
 import re
-import subprocess
 import time
-import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support import DISCOVERY, GATEWAY, ROOT, eventually, get, instances, needs
+from harness import GATEWAY, ROOT, Client, Node, eventually, get
 
-pytestmark = needs("nginx")
+pytestmark = pytest.mark.needs("nginx")
 
 PAGE = (ROOT / "docs/guides/proxy.md").read_text().replace("10.1.", "127.1.")
 NGINX, SETTINGS = (re.search(f"```{kind}\n(.*?)```", PAGE, re.S)[1] for kind in ["nginx", "toml"])
 NODES = re.findall(r"server ([\d.]+):7171\b", NGINX)
 PROXY = re.search(r"listen (\S+);", NGINX)[1]
 # A forwarded loopback address would stand for the machine of the proxy.
-CLIENT = GATEWAY
+CLIENT = Client(PROXY, 50, source=GATEWAY)
 
 
 def start_nginx(programs, folder):
@@ -32,58 +29,42 @@ def start_nginx(programs, folder):
     eventually(lambda: get(f"http://{PROXY}/discovery/nodes"))
 
 
-def start_node(programs, folder, host):
-    return programs.start(
-        DISCOVERY, "serve", "--config", folder / "node.toml", "--listen", f"{host}:7171", "--admin",
-        f"{host}:7172", "--host", host, "--zone", "sh001", "--env", "dev", "--store", folder / host)
-
-
 @pytest.fixture
 def nodes(programs, tmp_path):
-    """The processes by their hosts."""
-    file = tmp_path / "node.toml"
-    file.write_text(f"nodes = {[f'{host}:7171' for host in NODES]}\n{SETTINGS}")
-    processes = {host: start_node(programs, tmp_path, host) for host in NODES}
-    status = [DISCOVERY, "status", "--count", "3", "--server", f"{NODES[0]}:7171"]
-    eventually(lambda: subprocess.run(status).returncode == 0, 60)
+    """By their hosts."""
+    settings = f"nodes = {[f'{host}:7171' for host in NODES]}\n{SETTINGS}"
+    nodes = {
+        host: Node(programs, settings, "--admin", f"{host}:7172", "--host", host, "--store",
+                   tmp_path / host, address=f"{host}:7171").launch() for host in NODES}
+    eventually(lambda: nodes[NODES[0]].run("status", "--count", 3), 60)
     start_nginx(programs, tmp_path)
-    return processes
+    return nodes
 
 
-def call(method, route, headers=None, **parameters):
-    """Calls the proxy from the client's address, for the app `shop`."""
-    connection = http.client.HTTPConnection(PROXY, timeout=50, source_address=(CLIENT, 0))
-    query = urllib.parse.urlencode({"appid": "shop", "env": "dev", **parameters})
-    connection.request(method, f"/discovery/{route}?{query}", headers=headers or {})
-    with connection.getresponse() as response:
-        return json.load(response)
+def register(name, client=CLIENT):
+    client.register("shop", name, "http://127.1.1.2:80")
 
 
-def register(name, headers=None):
-    fields = {"hostname": name, "zone": "sh001", "status": 1, "addrs": "http://127.1.1.2:80"}
-    assert call("POST", "register", headers, **fields)["code"] == 0
-
-
-def first_list():
+def first_list(nodes):
     """The timestamp of a list with one instance, which all nodes have."""
     register("first")
-    eventually(lambda: all(instances(f"{host}:7171", "shop", "dev") for host in NODES))
-    return call("GET", "fetch", status=1)["data"]["latest_timestamp"]
+    eventually(lambda: all(node.instances("shop") for node in nodes.values()))
+    return CLIENT.read("fetch", appid="shop", status=1)["latest_timestamp"]
 
 
 def poll(timestamp):
-    return call("GET", "polls", hostname="consumer", latest_timestamp=timestamp)
+    return CLIENT.ask("GET", "polls", appid="shop", hostname="consumer", latest_timestamp=timestamp)
 
 
 def holder():
     """The host of the node that holds a poll."""
-    return eventually(lambda: next((
-        host for host in NODES
-        if re.search(r"(?m)^discovery_pollers 1$", get(f"http://{host}:7172/metrics"))), None))
+    return eventually(lambda: next(
+        (host for host in NODES if Client(f"{host}:7172").metric("discovery_pollers") == 1), None))
 
 
+@pytest.mark.long(35)
 def test_a_long_poll_lasts_until_the_node_ends_it_or_the_list_changes(nodes):
-    timestamp = first_list()
+    timestamp = first_list(nodes)
     assert poll(timestamp)["code"] == -304
     with ThreadPoolExecutor() as pool:
         held = pool.submit(poll, timestamp)
@@ -93,20 +74,22 @@ def test_a_long_poll_lasts_until_the_node_ends_it_or_the_list_changes(nodes):
 
 
 def test_the_nodes_see_the_address_of_the_client_whatever_header_it_sends(nodes):
-    register("first", {"X-Forwarded-For": "10.77.0.99"})
+    liar = Client(PROXY, source=GATEWAY)
+    liar.headers["X-Forwarded-For"] = "10.77.0.99"
+    register("first", liar)
 
     def clients():
         return "".join(get(f"http://{host}:7172/clients") for host in NODES)
 
-    eventually(lambda: CLIENT in clients())
+    eventually(lambda: GATEWAY in clients())
     assert "10.77.0.99" not in clients()
 
 
 def test_clients_go_on_when_a_node_stops(nodes):
-    timestamp = first_list()
+    timestamp = first_list(nodes)
     with ThreadPoolExecutor() as pool:
         held = pool.submit(poll, timestamp)
-        stopping = nodes[holder()]
+        stopping = nodes[holder()].process
         stopping.terminate()
         assert held.result(10)["code"] == -503
         assert stopping.wait(20) == 0
@@ -117,30 +100,28 @@ def test_clients_go_on_when_a_node_stops(nodes):
         assert '"later-0"' in json.dumps(held.result(10)["data"])
 
 
-def test_no_request_fails_while_all_nodes_restart_in_quick_turns(programs, tmp_path, nodes):
-    first_list()
-    check = [DISCOVERY, "upgrade-check", "--count", "3", "--server", f"{NODES[0]}:7171"]
+def test_no_request_fails_while_all_nodes_restart_in_quick_turns(nodes):
+    first_list(nodes)
 
     def use_every_node():
         for _ in NODES:
             register("first")
-            assert '"first"' in json.dumps(call("GET", "fetch", status=1))
+            assert "first" in CLIENT.instances("shop")
 
-    for host in NODES:
-        nodes[host].terminate()
-        while nodes[host].poll() is None:
+    for node in nodes.values():
+        node.process.terminate()
+        while node.process.poll() is None:
             use_every_node()
         use_every_node()
-        start_node(programs, tmp_path, host)
+        node.launch()
         deadline = time.monotonic() + 60
-        while subprocess.run(check).returncode != 0:
+        while nodes[NODES[0]].attempt("upgrade-check", "--count", 3).returncode != 0:
             assert time.monotonic() < deadline
             use_every_node()
 
 
 def test_the_route_nodes_names_the_nodes_and_readyz_is_on_the_admin_port(nodes):
-    listed = call("GET", "nodes")["data"]
+    listed = CLIENT.read("nodes")
     assert sorted(each["addr"] for each in listed) == [f"{host}:7171" for host in NODES]
     assert get(f"http://{NODES[0]}:7172/readyz") == "ok\n"
-    with pytest.raises(OSError, match="404"):
-        get(f"http://{PROXY}/readyz")
+    assert CLIENT.send("GET", "/readyz").status == 404

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from replies import Reply, differences, send
-from support import eventually, needs, start_node
-from test_consul import Node, RealConsul
+from harness import Node, Reply, eventually, unframed
+from replies import differences
+from test_consul import Native, RealConsul
 from test_consul_differences import in_order, is_synced, named, unknown
 
 FOLDER = Path(__file__).parent / "recordings"
@@ -25,9 +25,9 @@ def recorded(folder, name):
         each = json.loads(line)
         if "request" in each:
             headers = dict(header.split(": ", 1) for header in each["headers"])
-            yield (*each["request"].split()[:2], each["body"], headers)
+            yield (*each["request"].split()[:2], each["body"], unframed(headers))
         else:
-            yield each["method"], each["target"], each.get("body"), each["headers"]
+            yield each["method"], each["target"], each.get("body"), unframed(each["headers"])
 
 
 def on_one_machine(requests):
@@ -46,20 +46,19 @@ def on_one_machine(requests):
         yield method, target, body, headers
 
 
-@needs("consul")
+@pytest.mark.needs("consul")
 @pytest.mark.parametrize("client", names("consul"))
-def test_consul_and_a_node_respond_alike(client, programs, tmp_path):
+def test_consul_and_a_node_respond_alike(client, programs):
     """Only types are compared, because the recorded services are not there to be checked."""
-    node = Node(programs, tmp_path, allow="0.0.0.0/0")
-    pair, found = (RealConsul(programs, tmp_path).address, node.address), set()
+    pair, found = (RealConsul(programs), Native(programs, allow="0.0.0.0/0")), set()
     # After a heartbeat of an unknown service, a new node withholds the lists of all services.
     requests = sorted(recorded("consul", client), key=lambda each: "service:none" in each[1])
     for method, target, body, headers in on_one_machine(requests):
         target = re.sub(r"index=\d+", "index=0", target)
-        real, ours = (send(address, method, target, body, headers) for address in pair)
+        real, ours = (server.send(method, target, body, headers) for server in pair)
         if method == "PUT":
             eventually(lambda: is_synced(pair[0]))
-        real, ours = (reply._replace(body=in_order(reply.body)) for reply in (real, ours))
+        real.body, ours.body = in_order(real.body), in_order(ours.body)
         found |= named(target.removeprefix("/v1/"), differences(real, ours, lambda _: True))
     assert not unknown(found), "\n".join(unknown(found))
 
@@ -69,20 +68,20 @@ def eureka_replies():
     cases = {}
     for line in (FOLDER / "eureka" / f"{SERVERS}.jsonl").read_text().splitlines():
         each = json.loads(line)
-        kind = each["headers"].get("Content-Type", "")
-        cases.setdefault(each["case"], []).append(
-            (*each["request"].split(), Reply(each["status"], kind, each["body"], None)))
+        reply = Reply(each["status"], each["headers"].get("Content-Type", ""), "")
+        reply.body = each["body"]
+        cases.setdefault(each["case"], []).append((*each["request"].split(), reply))
     return cases
 
 
 @pytest.mark.parametrize("case", eureka_replies())
-def test_a_node_responds_as_eureka_did(case, programs, tmp_path):
-    node, found = start_node(programs, tmp_path, "eureka.enabled = true"), set()
+def test_a_node_responds_as_eureka_did(case, programs):
+    node, found = Node(programs, "eureka.enabled = true").start(), set()
     replies = eureka_replies()[case]
     instance = replies[0][2].body["applications"]["application"][0]["instance"][0]
-    assert send(node, "POST", "/eureka/apps/SHOP", {"instance": instance}).status == 204
+    assert node.send("POST", "/eureka/apps/SHOP", {"instance": instance}).status == 204
     for method, target, real in replies:
-        ours = send(node, method, target, headers={"Accept": "application/json"})
+        ours = node.send(method, target, headers={"Accept": "application/json"})
         lines = differences(real, ours, re.compile("Timestamp$|versions__delta").search)
         found |= {f"{method} {target} {real.status} {line}" for line in lines}
     known = [
@@ -96,11 +95,11 @@ def test_a_node_responds_as_eureka_did(case, programs, tmp_path):
 
 
 @pytest.mark.parametrize("client", names("eureka"))
-def test_eurekas_clients_get_what_they_can_read(client, programs, tmp_path):
-    node = start_node(programs, tmp_path, 'eureka.enabled = true\nchecks.allow = ["127.0.0.1"]')
+def test_eurekas_clients_get_what_they_can_read(client, programs):
+    node = Node(programs, 'eureka.enabled = true\nchecks.allow = ["127.0.0.1"]').start()
     registered = set()
     for method, target, body, headers in recorded("eureka", client):
-        reply = send(node, method, target, body, headers)
+        reply = node.send(method, target, body, headers)
         accept = next((value for key, value in headers.items() if key.lower() == "accept"), "")
         if method == "POST":
             assert reply.status == 204, reply

@@ -1,69 +1,41 @@
 """Real clients under a split and a warm-up."""
 import collections
 import concurrent.futures
-import http.server
-import json
-import subprocess
-import threading
 import time
 
 import pytest
 
-from support import DISCOVERY, eventually, free_port, needs, post, start_node
-from test_grpc import start_server
-from test_grpc_connections import connections
+from harness import Node, backend, eventually, free_port
+from test_grpc import connections, start_server
 from test_traffic import envoy, grpc, haproxy_by_dns
-
-
-class Backend(http.server.ThreadingHTTPServer):
-    """Answers with its name, and keeps connections open."""
-
-    daemon_threads = True
-
-    def __init__(self, name, host):
-        class Handler(http.server.BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-
-            def do_GET(self):
-                self.wfile.write(
-                    f"HTTP/1.1 200 OK\r\nContent-Length: {len(name)}\r\n\r\n{name}".encode())
-
-        super().__init__((host, 0), Handler)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def handle_error(self, request, client_address):
-        """HAProxy ends its connections with a reset."""
 
 
 class Release:
     """A node, the instances of demo.hello, and one client of theirs."""
 
-    def __init__(self, client, programs, folder):
+    def __init__(self, client, programs):
         self.client, self.programs, self.addresses = client, programs, {}
         dns = free_port()
-        self.node = start_node(
-            programs, folder, f'envoy.enabled = true\ndns.listen = "127.0.0.1:{dns}"\n')
+        self.node = Node(programs, f'envoy.enabled = true\ndns.listen = "127.0.0.1:{dns}"').start()
         for name in ["old1", "old2", "old3"]:
             self.add(name)
-        self.requests = client(programs, folder, self.node, dns)
+        self.requests = client(programs, self.node, dns)
         self.process = programs.all[-1]
         eventually(lambda: set(self.requests(100)) == set(self.addresses), seconds=30)
 
-    def add(self, name, version=None):
+    def add(self, name):
         if self.client is grpc:
             scheme, self.addresses[name] = "grpc", start_server(self.programs, name)[1]
         else:
             # HAProxy uses an IP address only once, unless it has `resolve-opts allow-dup-ip`.
             host = f"127.0.1.{len(self.addresses) + 1}"
-            scheme, self.addresses[name] = "http", f"{host}:{Backend(name, host).server_port}"
-        post(self.node, "register", appid="demo.hello", hostname=name, env="dev", zone="sh001",
-             addrs=f"{scheme}://{self.addresses[name]}", status=1,
-             version=version or ("1" if name.startswith("old") else "2"),
-             metadata=json.dumps({"discovery.lease": "1h"}))
+            scheme, self.addresses[name] = "http", backend(name, host).address
+        self.node.register(
+            "demo.hello", name, f"{scheme}://{self.addresses[name]}",
+            metadata={"discovery.lease": "1h"}, version="1" if name.startswith("old") else "2")
 
     def run(self, command):
-        subprocess.run(
-            [DISCOVERY, *command.split(), "--env", "dev", "--server", self.node], check=True)
+        self.node.run(*command.split(), "--env", "dev")
 
     def percent(self, prefix, count):
         """Fails if a call does."""
@@ -76,13 +48,13 @@ class Release:
         return connections(self.process, stable)
 
 
-CLIENTS = [pytest.param(envoy, marks=needs("envoy")), haproxy_by_dns, grpc]
+CLIENTS = [pytest.param(envoy, marks=pytest.mark.needs("envoy")), haproxy_by_dns, grpc]
 
 
 @pytest.mark.parametrize("client", CLIENTS)
-def test_a_canary_gets_its_share_and_none_after_a_rollback(client, programs, tmp_path):
+def test_a_canary_gets_its_share_and_none_after_a_rollback(client, programs):
     """gRPC draws each call by lot: one point of 10,000 calls is over four standard deviations."""
-    release = Release(client, programs, tmp_path)
+    release = Release(client, programs)
     held = release.stable_connections()
     release.run("split set demo.hello --to 2=0")
     release.add("new1")
@@ -110,8 +82,8 @@ def test_a_canary_gets_its_share_and_none_after_a_rollback(client, programs, tmp
 
 
 @pytest.mark.parametrize("client", CLIENTS)
-def test_a_new_instance_warms_up_without_a_new_connection(client, programs, tmp_path):
-    release = Release(client, programs, tmp_path)
+def test_a_new_instance_warms_up_without_a_new_connection(client, programs):
+    release = Release(client, programs)
     held = release.stable_connections()
     release.run("warm-up set demo.hello --over 1h")
     release.add("new1")

@@ -1,31 +1,20 @@
 """Real clients under the commands `schedule` and `evacuate`."""
 import collections
-import json
 import re
-import subprocess
+from functools import partial
 
 import pytest
-import yaml
 
-from support import (
-    DISCOVERY, ROOT, eventually, free_port, get, needs, post, register, start_backend, start_node)
+from harness import DISCOVERY, ROOT, Node, backend, eventually, free_address, free_port, get
+from servers import envoy_example, responses, scheduler_file, start_envoy, start_haproxy
 from test_dns import NAME
 from test_grpc import start_caller, start_server
 
-HAPROXY = "defaults\n mode http\n timeout connect 5s\n timeout client 5s\n timeout server 5s\n"
 
-
-def requests_to(port):
-    headers = {"Host": "demo.hello"}
-    return lambda count: collections.Counter(
-        get(f"http://127.0.0.1:{port}/", headers) for _ in range(count))
-
-
-def go_sdk(programs, folder, node, dns):
+def go_sdk(programs, node, dns):
     """Chooses as `UseScheduler` of the Go SDK does, which fails on a zone without instances."""
     def requests(count):
-        query = "env=dev&appid=demo.hello&latest_timestamp=0"
-        app = json.loads(get(f"http://{node}/discovery/polls?{query}"))["data"]["demo.hello"]
+        app = node.read("polls", appid="demo.hello", latest_timestamp=0)["demo.hello"]
         zones = {name: each for name, each in app["instances"].items() if each}
         rule = {each["src"]: each["dst"] for each in app.get("scheduler", [])}.get("sh001")
         if not rule:
@@ -41,75 +30,69 @@ def go_sdk(programs, folder, node, dns):
     return requests
 
 
-def envoy(programs, folder, node, dns):
-    page, port = (ROOT / "docs/guides/grpc.md").read_text(), free_port()
-    example = re.search(r"^## Envoy\n.*?```yaml\n(.*?)```", page, re.S | re.M)[1]
-    for old, new in [("7171", node.split(":")[1]), ("8080", str(port)), ("sh002", "sh001")]:
-        example = example.replace(old, new)
-    (folder / "envoy.json").write_text(json.dumps(yaml.safe_load(example)))
-    programs.start(
-        "envoy", "-c", folder / "envoy.json", "--concurrency", 1, "--disable-hot-restart")
-    return requests_to(port)
-
-
-def haproxy_by_dns(programs, folder, node, dns):
+def envoy(programs, node, dns):
     port = free_port()
-    (folder / "haproxy.cfg").write_text(HAPROXY + f"""resolvers registry
-        nameserver node 127.0.0.1:{dns}
-        timeout resolve 200ms
-        hold obsolete 500ms\nlisten web
-        bind 127.0.0.1:{port}
-        balance roundrobin
-        server-template s 8 _http._tcp.{NAME} resolvers registry init-addr none\n""")
-    programs.start("haproxy", "-db", "-f", folder / "haproxy.cfg")
-    return requests_to(port)
+    start_envoy(programs, envoy_example("Envoy", node, port, "sh001"))
+    return partial(responses, f"127.0.0.1:{port}")
 
 
-def haproxy_by_watch(programs, folder, node, dns):
-    manual, port = (ROOT / "docs/guides/without-sdk.md").read_text(), free_port()
-    (folder / "in").write_text(re.search(r"```\n(backend .*?)```", manual, re.S)[1])
-    (folder / "main.cfg").write_text(
-        HAPROXY + f"frontend front\n bind 127.0.0.1:{port}\n default_backend demo\n")
-    backends = folder / "demo.cfg"
+def haproxy_by_dns(programs, node, dns):
+    front = free_address()
+    start_haproxy(programs, f"""
+        resolvers registry
+            nameserver node 127.0.0.1:{dns}
+            timeout resolve 200ms
+            hold obsolete 500ms
+        listen web
+            bind {front}
+            balance roundrobin
+            server-template s 8 _http._tcp.{NAME} resolvers registry init-addr none""")
+    return partial(responses, front)
+
+
+def haproxy_by_watch(programs, node, dns=None):
+    manual, front = (ROOT / "docs/guides/without-sdk.md").read_text(), free_address()
+    template = programs.save("in", re.search(r"```\n(backend .*?)```", manual, re.S)[1])
+    backends, running = template.with_name("demo.cfg"), []
     programs.start(
         DISCOVERY, "watch", "demo.hello", "--server", node, "--env", "dev", "--zone", "sh001",
-        "--template", folder / "in", "--output", backends)
-    running = []
+        "--template", template, "--output", backends)
 
     def requests(count):
         if not running or running[-1][0] != backends.read_text():
             for _, old in running:
                 old.kill()
                 old.wait()
-            running.append((backends.read_text(), programs.start(
-                "haproxy", "-f", folder / "main.cfg", "-f", backends)))
-        return requests_to(port)(count)
+            running.append((backends.read_text(), start_haproxy(
+                programs, f"frontend front\n bind {front}\n default_backend demo", "-f", backends)))
+        return responses(front, count)
     return requests
 
 
-def grpc(programs, folder, node, dns):
+def grpc(programs, node, dns):
     return start_caller(programs, node)
 
 
 @pytest.mark.parametrize("client", [
-    go_sdk, pytest.param(envoy, marks=needs("envoy")), haproxy_by_dns, haproxy_by_watch, grpc])
-def test_requests_follow_each_kind_of_rule(client, programs, tmp_path):
+    go_sdk, pytest.param(envoy, marks=pytest.mark.needs("envoy")), haproxy_by_dns,
+    haproxy_by_watch, grpc])
+def test_requests_follow_each_kind_of_rule(client, programs):
     dns = free_port()
-    node = start_node(programs, tmp_path, f"""
+    node = Node(programs, f"""
         envoy.enabled = true
         scheduler.shape = "array"
-        dns.listen = "127.0.0.1:{dns}"\n""")
+        dns.listen = "127.0.0.1:{dns}"\n""").start()
     addresses = {
-        zone: f"grpc://{start_server(programs, zone)[1]}" if client is grpc else start_backend(zone)
+        zone: f"grpc://{start_server(programs, zone)[1]}" if client is grpc else backend(zone).url
         for zone in ["sh001", "sh002"]}
     for zone, weight in [("sh001", "10"), ("sh002", "70")]:
-        register(node, "demo.hello", zone, addresses[zone], "dev", zone, {"weight": weight})
-    requests = client(programs, tmp_path, node, dns)
+        node.register("demo.hello", zone, addresses[zone], zone, {"weight": weight})
+    requests = client(programs, node, dns)
 
     def expect(command, percent):
         """gRPC draws each call by lot: 6 % are almost four standard deviations."""
         if command:
-            subprocess.run([DISCOVERY, *command.split(), "--server", node], check=True)
+            node.run(*command.split())
         count, slack = (1000, 6) if client is grpc else (200, 3)
 
         def is_right():
@@ -126,5 +109,15 @@ def test_requests_follow_each_kind_of_rule(client, programs, tmp_path):
     expect("schedule set --all-apps --env dev --spill-over 50", 50)
     expect("evacuate --zone sh001 --for 1h --reason power", 0)
     # The app is spared as soon as it has nothing else.
-    post(node, "cancel", appid="demo.hello", hostname="sh002", env="dev", zone="sh002")
+    node.cancel("demo.hello", "sh002", "sh002")
     expect("", 100)
+
+
+def test_haproxy_follows_a_schedule_of_99_to_1(programs):
+    node = Node(programs, scheduler_file(programs, "sh001", sh001=99, sh002=1)).start()
+    for index, zone in enumerate(["sh001", "sh002", "sh002", "sh002"]):
+        node.register("demo.hello", f"host-{index}", backend(zone).url, zone)
+    requests = haproxy_by_watch(programs, node)
+    eventually(lambda: requests(1))
+    zones = requests(518)
+    assert 4 <= zones["sh002"] <= 8, zones

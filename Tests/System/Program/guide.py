@@ -21,7 +21,7 @@ import subprocess
 import time
 from dataclasses import dataclass
 
-from support import DISCOVERY, ROOT
+from harness import DISCOVERY, ROOT
 
 PARTS = re.compile(
     r"<!-- test: (?P<setup>.*?) -->"

@@ -4,9 +4,10 @@ A comment `<!-- step: NAME -->` marks each block that the reader types on the wo
 block right after it is the output, which is compared by the rules of guide.py.
 """
 import re
+import subprocess
 
 from guide import Step
-from support import ROOT, eventually
+from harness import ROOT, Refused, eventually
 
 PAGE = (ROOT / "docs/guides/production.md").read_text()
 BLOCKS = re.findall(
@@ -16,6 +17,27 @@ ADDRESSES = re.findall(r"10(?:\.\d+){3}", BLOCKS[0][1])
 ADDED, REPLACEMENT, DEAD = "10.1.0.13", "10.2.0.13", "10.2.0.12"
 # What a shell remembers for later commands.
 LASTING = re.compile(r"(?m)^(?:export|\.) .*\n")
+
+
+class Shell:
+    """A machine of the reader. `words` gives the command that runs a script there."""
+
+    exports, variables = "", None
+
+    def type(self, commands):
+        """The exit status and the output. Variables stay exported for later commands."""
+        words = self.words(self.exports + commands)
+        self.exports += "".join(LASTING.findall(commands))
+        result = subprocess.run(
+            words, env=self.variables, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, timeout=180)
+        return result.returncode, result.stdout
+
+    def run(self, commands):
+        status, printed = self.type(commands)
+        if status != 0:
+            raise Refused(f"{commands}\nprints:\n{printed}")
+        return printed
 
 
 def follow(workstation, step):
@@ -33,13 +55,7 @@ def follow(workstation, step):
 
 
 def settle(workstation, count):
-    def has_no_problem():
-        status, printed = workstation.type(f"discovery status --count {count}")
-        if status != 0:
-            raise OSError(printed)
-        return True
-
-    eventually(has_no_problem, seconds=90)
+    eventually(lambda: workstation.run(f"discovery status --count {count}"), seconds=90)
 
 
 def give_token(workstation):

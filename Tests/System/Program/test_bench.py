@@ -1,21 +1,18 @@
 """`discovery bench`: its figures, each way to its verdict, and what it leaves behind."""
 import contextlib
-import hashlib
-import http.server
 import json
 import os
 import pty
 import re
 import signal
 import subprocess
-import threading
-import urllib.parse
 from pathlib import Path
 
 import pytest
 
-from support import DISCOVERY, HTTP, Host, eventually, free_port, get, instances, post, register
-from support import start_node
+from harness import (
+    DISCOVERY, ZONE, Host, Node, Refused, Response, StandIn, attempt, children, enforcing,
+    eventually, free_address, get, new_certificate, new_token)
 
 FLEET = ["--instances", "50", "--consumers", "12", "--changes", "10", "--renew-every", "2s"]
 GENEROUS = ["--heartbeat-p99", "10s", "--heartbeat-max", "10s", "--change-p99", "10s",
@@ -23,7 +20,7 @@ GENEROUS = ["--heartbeat-p99", "10s", "--heartbeat-max", "10s", "--change-p99", 
 
 
 def start(programs, nodes, *words, **variables):
-    server = ["--server", ",".join(nodes)] if nodes else []
+    server = ["--server", ",".join(map(str, nodes))] if nodes else []
     # A shell's background job inherits an ignored SIGINT, and the command respects that.
     return programs.start(
         "env", "--default-signal=INT", DISCOVERY, "bench", "--json", *server, *words,
@@ -37,7 +34,7 @@ def result(bench):
 
 
 def imitated(node):
-    apps = json.loads(get(f"http://{node}/discovery/fetch/all"))["data"].values()
+    apps = node.json("GET", "/discovery/fetch/all")["data"].values()
     return [each for app in apps for each in app if each["env"].startswith("bench-")]
 
 
@@ -46,27 +43,21 @@ def wait_until_measuring(node):
     eventually(lambda: any(int(each["hostname"][5:]) >= 20 for each in imitated(node)), 30)
 
 
-def children(process):
-    return Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
-
-
-def test_a_temporary_node_is_measured_whatever_the_variables_say(programs, tmp_path):
-    node = start_node(programs, tmp_path)
+def test_a_temporary_node_is_measured_whatever_the_variables_say(node, programs):
     bench = start(
-        programs, [], "--for", "200ms", "--consumers", "300", *GENEROUS, DISCOVERY_NODES=node,
+        programs, [], "--for", "200ms", "--consumers", "300", *GENEROUS, DISCOVERY_NODES=str(node),
         DISCOVERY_TOKEN="of-another-cluster")
     code, verdict, report = result(bench)
     assert (code, verdict) in [(0, "pass"), (3, "could not tell")]
     assert all(report[name]["count"] > 0 for name in ["heartbeats", "fetches", "polls"])
     assert report["wake"]["polls"] == 300 and report["wake"]["microseconds"] > 0
-    assert len(json.loads(get(f"http://{node}/discovery/nodes"))["data"]) == 1
-    events = get(f"http://{node}/discovery/events?since=1h&env={report['env']}")
-    assert json.loads(events)["data"]["events"] == []
+    assert len(node.read("nodes")) == 1
+    assert node.read("events", since="1h", env=report["env"])["events"] == []
 
 
 def test_the_temporary_node_ends_with_a_killed_run(programs):
     bench = start(programs, [], *FLEET)
-    [node] = eventually(lambda: children(bench))
+    [node] = eventually(lambda: children(bench.pid))
     # The event loop exists only once the node has started.
     eventually(lambda: any("timerfd" in os.readlink(file)
                            for file in Path(f"/proc/{bench.pid}/fd").iterdir()))
@@ -76,25 +67,17 @@ def test_the_temporary_node_ends_with_a_killed_run(programs):
 
 
 def test_a_fleet_passes_over_tls_with_a_token_and_other_tokens_fail(programs, tmp_path):
-    chain, key, acl = tmp_path / "chain", tmp_path / "key", tmp_path / "acl.toml"
-    subprocess.run([
-        "openssl", "req", "-x509", "-newkey", "ed25519", "-noenc", "-subj", "/CN=node", "-addext",
-        "subjectAltName=IP:127.0.0.1", "-out", chain, "-keyout", key], check=True)
-    acl.write_text("".join(
-        f'[{name}]\ntokens = ["sha256:{hashlib.sha256(name.encode()).hexdigest()}"]\n'
-        f'write = ["{apps}"]\n' for name, apps in [("tester", "bench-*/*"), ("shop", "dev/*")]))
-    secure = f"127.0.0.1:{free_port()}"
-    node = start_node(programs, tmp_path, f"""
-        auth = {{ mode = "enforce", file = "{acl}" }}
-        cluster.token = "{"0" * 32}"
-        tls = {{ listen = "{secure}", certificate = "{chain}", key = "{key}" }}""")
+    tls, secure, acl = new_certificate(tmp_path), free_address(), programs.save("acl.toml", "")
+    tester, shop = (new_token(acl, name, "--write", apps)
+                    for name, apps in [("tester", "bench-*/*"), ("shop", "dev/*")])
+    node = Node(programs, enforcing(acl) + tls.listener(secure)).start()
 
-    def run(token):
+    def measure(token):
         return result(start(
             programs, [f"https://{secure}"], *FLEET, *GENEROUS, "--for", "2s",
-            DISCOVERY_CA=str(chain), DISCOVERY_TOKEN=token))
+            DISCOVERY_CA=str(tls.chain), DISCOVERY_TOKEN=token))
 
-    code, verdict, report = run("tester")
+    code, verdict, report = measure(tester)
     assert (code, verdict) == (0, "pass")
     assert report["heartbeats"]["count"] in range(50, 55)
     assert report["replacements"]["count"] == 20
@@ -103,7 +86,7 @@ def test_a_fleet_passes_over_tls_with_a_token_and_other_tokens_fail(programs, tm
         assert 0 < times["p50"] <= times["p99"] <= times["max"]
     assert imitated(node) == []
 
-    code, verdict, denied = run("shop")
+    code, verdict, denied = measure(shop)
     assert (code, verdict) == (2, "fail")
     assert "shop may not write bench-" in denied["reasons"]
     assert denied["env"] != report["env"]
@@ -111,12 +94,11 @@ def test_a_fleet_passes_over_tls_with_a_token_and_other_tokens_fail(programs, tm
 
 @pytest.mark.parametrize("stopped, outcome", [("node", (1, "fail")),
                                               ("generator", (3, "could not tell"))])
-def test_a_stop_of_two_seconds_is_blamed_on_the_stopped_side(programs, tmp_path, stopped, outcome):
-    node = start_node(programs, tmp_path)
+def test_a_stop_of_two_seconds_is_blamed_on_the_stopped_side(node, programs, stopped, outcome):
     # Far more heartbeats fall due than are sent at once.
     bench = start(programs, [node], *FLEET, "--renew-every", "100ms", "--for", "4s")
     wait_until_measuring(node)
-    process = programs.all[0] if stopped == "node" else bench
+    process = node.process if stopped == "node" else bench
     process.send_signal(signal.SIGSTOP)
     with pytest.raises(subprocess.TimeoutExpired):
         process.wait(2)
@@ -137,16 +119,12 @@ def test_a_pace_that_nobody_can_keep_does_not_pass_and_is_not_reported(programs)
     assert report["heartbeats"]["per_second"] < 2 * report["heartbeats"]["count"]
 
 
-def test_clients_are_spread_and_a_node_without_its_peers_fails(programs, tmp_path):
-    hosts = [Host(programs, tmp_path) for _ in range(2)]
-    nodes = [f"{host.address}:7171" for host in hosts]
-    for host, node in zip(hosts, nodes):
-        host.start(
-            DISCOVERY, "serve", "--listen", node, "--admin", f"{host.address}:7172", "--zone",
-            "sh001", "--env", "dev", "--host", host.address, "--store", "none",
-            env={"DISCOVERY_NODES": ",".join(nodes), "DISCOVERY_TOKEN": "0" * 32})
-    check = [DISCOVERY, "upgrade-check", "--count", "2", "--server", nodes[0]]
-    eventually(lambda: subprocess.run(check).returncode == 0, 60)
+def test_clients_are_spread_and_a_node_without_its_peers_fails(programs):
+    hosts = [Host(programs) for _ in range(2)]
+    settings = f'nodes = {[host.node_address() for host in hosts]}\ncluster.token = "{"0" * 32}"'
+    nodes = [Node(host, settings, "--admin", f"{host.address}:7172", "--host", host.address,
+                  "--store", "none").launch() for host in hosts]
+    eventually(lambda: nodes[0].run("upgrade-check", "--count", 2), 60)
     assert result(start(programs, nodes, *FLEET, *GENEROUS, "--for", "1s"))[:2] == (0, "pass")
     for host in hosts:
         metrics = get(f"http://{host.address}:7172/metrics")
@@ -155,36 +133,21 @@ def test_clients_are_spread_and_a_node_without_its_peers_fails(programs, tmp_pat
 
     bench = start(programs, nodes, *FLEET, "--for", "3s", "--change-max", "2s")
     wait_until_measuring(nodes[0])
-    assert hosts[1].start("/bin/ip", "route", "add", "blackhole", hosts[0].address).wait() == 0
+    hosts[1].ip(f"route add blackhole {hosts[0].address}")
     code, verdict, report = result(bench)
     assert (code, verdict) == (1, "fail")
     assert re.search(f"lack a change, at .*{nodes[1]}", report["reasons"])
 
 
-@contextlib.contextmanager
 def editing_proxy(node, edit):
     """Passes requests to the node. `edit` changes the instances in each response to a poll."""
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            form = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
-            with HTTP.open(f"http://{node}{self.path}", form) as response:
-                body = json.load(response)
-            if urllib.parse.urlparse(self.path).path.endswith("polls"):
-                for app in body.get("data", {}).values():
-                    app["instances"]["sh001"] = edit(app["instances"]["sh001"])
-            self.send_response(200)
-            self.end_headers()
-            self.wfile.write(json.dumps(body).encode())
-
-        do_POST = do_GET
-
-    class Server(http.server.ThreadingHTTPServer):
-        request_queue_size = 128
-
-    with Server(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield f"127.0.0.1:{server.server_port}"
-        server.shutdown()
+    def respond(request):
+        body = json.loads(request.pass_on(node).body)
+        if request.path.partition("?")[0].endswith("polls"):
+            for app in body.get("data", {}).values():
+                app["instances"]["sh001"] = edit(app["instances"]["sh001"])
+        return Response(200, json.dumps(body))
+    return StandIn(respond).address
 
 
 def without(name, listed):
@@ -197,30 +160,27 @@ def without(name, listed):
     (lambda listed: without("host-19", listed) if len(listed) > 20 else listed, "wrong list"),
     (lambda listed: listed + listed[:1] if len(listed) > 20 else listed, "wrong list"),
 ], ids=["no registration", "no deregistration", "lost instance", "double instance"])
-def test_a_faulty_list_fails(programs, tmp_path, edit, reason):
-    node = start_node(programs, tmp_path)
-    with editing_proxy(node, edit) as proxy:
-        code, verdict, report = result(start(
-            programs, [proxy], "--instances", "20", "--changes", "2", "--for", "600ms",
-            "--change-max", "2s"))
+def test_a_faulty_list_fails(node, programs, edit, reason):
+    code, verdict, report = result(start(
+        programs, [editing_proxy(node, edit)], "--instances", "20", "--changes", "2", "--for",
+        "600ms", "--change-max", "2s"))
     assert (code, verdict) == (1, "fail")
     assert reason in report["reasons"]
     assert imitated(node) == []
 
 
-def test_a_refusal_for_memory_stops_the_run(programs, tmp_path):
-    node = start_node(programs, tmp_path, "limits.memory_megabytes = 64\nstore.folder = 'none'")
-    with pytest.raises(AssertionError):
+def test_a_refusal_for_memory_stops_the_run(programs):
+    node = Node(programs, "limits.memory_megabytes = 64\nstore.folder = 'none'").start()
+    with pytest.raises(Refused):
         for number in range(2_000):
-            register(node, "big", number, "http://big.invalid", "dev", "sh001", {"x": "x" * 50_000})
+            node.register("big", number, "http://big.invalid", metadata={"x": "x" * 50_000})
     code, verdict, report = result(start(programs, [node], "--instances", "100000"))
     assert (code, verdict) == (2, "fail")
     assert "-503" in report["reasons"]
-    assert instances(node, "app-0", report["env"]) == {}
+    assert node.instances("app-0", env=report["env"]) == {}
 
 
-def test_ctrl_c_deregisters(programs, tmp_path):
-    node = start_node(programs, tmp_path)
+def test_ctrl_c_deregisters(node, programs):
     bench = start(programs, [node], *FLEET)
     wait_until_measuring(node)
     assert all(each["addrs"][0].endswith(".invalid:8080") for each in imitated(node))
@@ -229,27 +189,25 @@ def test_ctrl_c_deregisters(programs, tmp_path):
     assert imitated(node) == []
 
 
-def test_a_killed_run_delays_no_eviction_in_another_env_and_is_no_problem(programs, tmp_path):
-    node = start_node(programs, tmp_path, "registry.lease_seconds = 5")
+def test_a_killed_run_delays_no_eviction_in_another_env_and_is_no_problem(programs):
+    node = Node(programs, "registry.lease_seconds = 5").start()
     for number in range(10):
-        register(node, "shop", number, f"http://{number}.invalid", "dev", "sh001",
-                 {"discovery.lease": "1h"})
+        node.register("shop", number, f"http://{number}.invalid", ZONE, {"discovery.lease": "1h"})
     bench = start(programs, [node], *FLEET, "--instances", "200", "--renew-every", "1s")
     wait_until_measuring(node)
     bench.kill()
-    post(node, "register", appid="lost", hostname="a", addrs="a", env="dev", zone="sh001", status=1)
-    eventually(lambda: instances(node, "lost", "dev") == {}, 30)
+    node.register("lost", "a", "a")
+    eventually(lambda: node.instances("lost") == {}, 30)
     assert len(imitated(node)) >= 200
-    assert "evictions_paused" not in get(f"http://{node}/discovery/status")
+    assert "evictions_paused" not in node.get("/discovery/status")
 
 
 @pytest.mark.parametrize("limit, message", [
     ("ulimit -n 1000", "open files, but the limit is 1000"),
     ("echo 40000 40999 >/proc/sys/net/ipv4/ip_local_port_range", "but there are 1000")])
 def test_too_few_files_or_ports_are_an_error_before_the_start(limit, message):
-    ended = subprocess.run(
-        ["unshare", "--net", "sh", "-ec", f'{limit}; exec "$0" bench --consumers 2000', DISCOVERY],
-        capture_output=True, text=True, timeout=30)
+    ended = attempt(
+        "unshare", "--net", "sh", "-ec", f'{limit}; exec "$0" bench --consumers 2000', DISCOVERY)
     assert (ended.returncode, ended.stdout) == (4, "")
     assert message in ended.stderr
 

@@ -2,14 +2,11 @@
 import os
 import signal
 import subprocess
-from pathlib import Path
 
 import pytest
 import yaml
 
-from replies import send
-from support import DISCOVERY, ROOT, Host, eventually, free_port, get
-from test_seed_names import are_one_cluster
+from harness import DISCOVERY, ROOT, Client, Host, Node, are_one_cluster, children, eventually, get
 
 SERVICES = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"]
 
@@ -18,13 +15,13 @@ SERVICES = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"]
 def start(programs, dns, tmp_path):
     """As in Docker, a name exists only once its container runs."""
     def start(name):
-        host, service = Host(programs, tmp_path), SERVICES[name]
+        host, service = Host(programs), SERVICES[name]
         dns.names[name] = [host.address]
         words = [each.replace("/demo/", f"{ROOT}/config/demo/") for each in service["command"]]
         host.start(DISCOVERY, *words, "--host", name, "--store", tmp_path / name,
                    "--advertise", f"{host.address}:7171", env=service["environment"])
         eventually(lambda: get(f"http://{host.address}:7172/readyz"), 20)
-        return f"{host.address}:7171"
+        return Client(host.node_address())
     return start
 
 
@@ -37,25 +34,21 @@ def test_two_nodes_meet_without_node1_which_joins_later(start):
 
 def test_a_check_may_name_another_address_of_the_host(start):
     address = "10.77.0.254"
-    service = {"Name": "shop", "Address": address, "Port": 80,
-               "Check": {"HTTP": f"http://{address}/health", "Interval": "1s"}}
-    assert send(start("node1"), "PUT", "/v1/agent/service/register", service).status == 200
+    check = {"HTTP": f"http://{address}/health", "Interval": "1s"}
+    start("node1").add_service(Name="shop", Address=address, Port=80, Check=check)
 
 
 def test_a_first_process_that_crashes_ends_although_nobody_reads_its_log(programs):
-    port, (unread, log) = free_port(), os.pipe()
+    unread, log = os.pipe()
     # The image's program has no shared Swift libraries, which bring their own handler.
-    outer = programs.start(
-        "unshare", "--fork", "--kill-child", "--pid", "--mount-proc", DISCOVERY, "serve",
-        "--listen", f"127.0.0.1:{port}", "--admin", "", "--zone", "z", "--env", "dev", stderr=log,
-        env=os.environ | {"SWIFT_BACKTRACE": "enable=no"})
-    eventually(lambda: get(f"http://127.0.0.1:{port}/discovery/nodes"))
+    outer = Node(
+        programs, before=["unshare", "--fork", "--kill-child", "--pid", "--mount-proc"],
+        stderr=log, env=os.environ | {"SWIFT_BACKTRACE": "enable=no"}).start().process
     filler = os.open(f"/proc/self/fd/{log}", os.O_WRONLY | os.O_NONBLOCK)
     with pytest.raises(BlockingIOError):
         while True:
             os.write(filler, b"x")
-    node = int(Path(f"/proc/{outer.pid}/task/{outer.pid}/children").read_text())
-    os.kill(node, signal.SIGSEGV)
+    os.kill(*children(outer.pid), signal.SIGSEGV)
     assert outer.wait(30) == 128 + signal.SIGSEGV
     for descriptor in unread, log, filler:
         os.close(descriptor)

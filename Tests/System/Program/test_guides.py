@@ -1,31 +1,18 @@
 """The examples of the manual print what it shows. guide.py has the rules."""
-from concurrent.futures import ThreadPoolExecutor
-
 import pytest
 
 from guide import follow
-from support import ROOT
+from harness import ROOT
 
 PAGES = sorted(
     str(path.relative_to(ROOT / "docs")) for path in (ROOT / "docs").rglob("*.md")
     if "```console\n" in path.read_text())
 
 
-@pytest.fixture(scope="module")
-def runs(request, tmp_path_factory):
-    """Guides mostly wait, so the selected ones run side by side."""
-    pages = [item.callspec.params["page"] for item in request.session.items
-             if "page" in item.fixturenames and item.module is request.module]
-    with ThreadPoolExecutor(3) as pool:
-        yield {
-            page: pool.submit(
-                follow, (ROOT / "docs" / page).read_text(), tmp_path_factory.mktemp("guide"))
-            for page in pages}
-
-
 @pytest.mark.parametrize("page", PAGES)
-def test_the_examples_print_what_the_page_shows(runs, page):
-    assert runs[page].result() > 0, "the page shows no output"
+def test_the_examples_print_what_the_page_shows(page, tmp_path_factory):
+    text = (ROOT / "docs" / page).read_text()
+    assert follow(text, tmp_path_factory.mktemp("guide")) > 0, "the page shows no output"
 
 
 @pytest.mark.parametrize(

@@ -7,12 +7,11 @@ import shutil
 import signal
 import ssl
 import subprocess
-import urllib.request
 from pathlib import Path
 
 import pytest
 
-from support import DISCOVERY, Host, eventually, free_port, get, needs
+from harness import DISCOVERY, Client, Host, Refused, eventually, free_address, free_port, get
 
 SOURCE = ["discovery.toml", "auth.toml", "ca.crt", "ca.key", "cluster.token", "operator.token"]
 NEW = "init cluster --env prod --zone a=127.0.0.1,127.0.0.2 --zone b=::1"
@@ -63,7 +62,8 @@ def shell(command):
 
 def run(command, status=0):
     result = shell(command)
-    assert result.returncode == status, result.stdout
+    if result.returncode != status:
+        raise Refused(f"{command} exits with {result.returncode}:\n{result.stdout}")
     return result.stdout
 
 
@@ -83,13 +83,8 @@ def edit(name, old, new):
 
 
 def settle(count, prefix=""):
-    def has_no_problem():
-        result = shell(f". cluster/operator.env; {prefix} discovery status --count {count}")
-        if result.returncode != 0:
-            raise OSError(result.stdout)
-        return True
-
-    eventually(has_no_problem, seconds=30)
+    command = f". cluster/operator.env; {prefix} discovery status --count {count}"
+    eventually(lambda: run(command), seconds=30)
 
 
 def serve(programs, hosts):
@@ -232,7 +227,7 @@ def test_the_variables_of_the_operator_reload_and_load_test_all_nodes(programs):
     assert report["heartbeats"]["count"] > 0, report
 
 
-@needs("java", "prometheus")
+@pytest.mark.needs("java", "prometheus")
 def test_the_folders_run_as_they_are_and_clients_accept_them(programs):
     discovery("init cluster --env prod --zone a=localhost,127.0.0.2 --zone b=[::1]")
     _, admin = serve(programs, ["localhost", "127.0.0.2", "::1"])
@@ -241,14 +236,12 @@ def test_the_folders_run_as_they_are_and_clients_accept_them(programs):
     assert run(f"curl -fsSg --cacert cluster/ca.crt {' '.join(urls[1:])}") == "ok\n" * 2
     strict = ssl.create_default_context(cafile="cluster/ca.crt")
     strict.verify_flags |= ssl.VERIFY_X509_STRICT
-    client = urllib.request.build_opener(
-        urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=strict))
-    assert [client.open(url).read() for url in urls] == [b"ok\n"] * 3
+    assert [Client(url.split("/")[2], tls=strict).get("/livez") for url in urls] == ["ok\n"] * 3
     Path("Get.java").write_text(JAVA)
     assert subprocess.check_output(["java", "Get.java", *urls]) == b"ok\n" * 3
     assert Path("cluster/::1/state/registry.db").exists()
 
-    web = f"127.0.0.1:{free_port()}"
+    web = free_address()
     Path("cluster/scrape.yml").write_text(
         "global: { scrape_interval: 1s }\n" + Path("cluster/prometheus.yml").read_text())
     programs.start("prometheus", "--config.file=cluster/scrape.yml", f"--web.listen-address={web}")
@@ -275,13 +268,13 @@ def test_the_folders_run_as_they_are_and_clients_accept_them(programs):
 
 def test_machines_that_take_their_own_names_for_loopback_form_a_cluster(programs, tmp_path, dns):
     hosts = {
-        name: Host(programs, tmp_path, {"hosts": f"127.0.1.1 {name}\n"})
+        name: Host(programs, {"hosts": f"127.0.1.1 {name}\n"})
         for name in ["n1.example.com", "n2.example.com"]}
     dns.names = {name: [host.address] for name, host in hosts.items()}
     discovery(f"init cluster --env prod --zone a={','.join(hosts)}")
     for name, host in hosts.items():
         host.start(DISCOVERY, "serve", "--config", tmp_path / f"cluster/{name}/discovery.toml")
-    settle(2, prefix=f"nsenter -t {Host(programs, tmp_path).holder.pid} -n -m")
+    settle(2, prefix=" ".join(Host(programs).entry))
 
 
 def test_an_own_ca_may_be_an_intermediate_and_its_key_may_stay_away(programs):

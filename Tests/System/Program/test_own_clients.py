@@ -1,38 +1,28 @@
 """Standard HTTP clients: `Prefer: http-status`, and the two programs of docs/guides/clients.md."""
-import http.client
 import json
 import re
-import subprocess
 import sys
 
 import pytest
 
 from guide import PARTS
-from support import (
-    DISCOVERY, ROOT, eventually, free_port, get, instances, needs, post, register, start_node)
+from harness import ROOT, Forward, Node, enforcing, eventually, free_address, run
 
 KEY = "env=dev&zone=sh001&hostname=h1&appid="
 
 
 @pytest.fixture(params=["evhttp", "direct", "forward"])
-def server(request, programs, tmp_path):
+def server(request, programs):
     engine = "direct" if request.param == "direct" else "evhttp"
-    node = start_node(programs, tmp_path, f'httpServer.engine = "{engine}"\npolls.hold_seconds = 1')
-    register(node, "stock", "h1", "http://10.0.0.1:80", "dev", "sh001")
-    return start_forward(programs, node) if request.param == "forward" else node
-
-
-def start_forward(programs, node):
-    agent = f"127.0.0.1:{free_port()}"
-    programs.start(DISCOVERY, "forward", "--listen", agent, "--server", node)
-    eventually(lambda: get(f"http://{agent}/discovery/nodes"))
-    return agent
+    node = Node(programs, f'httpServer.engine = "{engine}"\npolls.hold_seconds = 1').start()
+    node.register("stock", "h1", "http://10.0.0.1:80")
+    return Forward(programs, node).start() if request.param == "forward" else node
 
 
 def ask(server, request, *preferences):
     """The status, the headers that never vary, and the body."""
     method, target = request.split()
-    connection = http.client.HTTPConnection(server, timeout=20)
+    connection = server.connection()
     connection.putrequest(method, f"/discovery/{target}")
     for preference in preferences:
         connection.putheader("Prefer", preference)
@@ -65,24 +55,19 @@ def test_the_preference_may_stand_among_others(server):
 
 
 def test_an_error_of_forward_itself_has_its_status(programs):
-    agent = start_forward(programs, f"127.0.0.1:{free_port()}")
+    agent = Forward(programs, free_address()).start()
     request = "GET fetch?env=dev&appid=stock&status=1"
     assert ask(agent, request, "http-status")[0] == 503
     assert ask(agent, request)[0] == 200
 
 
-@needs("wrk")
-def test_wrk_counts_denied_polls_as_errors(programs, tmp_path):
-    acl = tmp_path / "acl.toml"
-    acl.write_text("[others]\nread = []\n")
-    node = start_node(programs, tmp_path, f"""
-        cluster.token = "{"c" * 32}"
-        auth = {{ mode = "enforce", file = "{acl}" }}""")
+@pytest.mark.needs("wrk")
+def test_wrk_counts_denied_polls_as_errors(programs):
+    node = Node(programs, enforcing(programs.save("acl.toml", "[others]\nread = []\n"))).start()
     target = "polls?env=dev&appid=stock&latest_timestamp=0"
     assert ask(node, f"GET {target}", "http-status")[0] == 403
-    report = subprocess.check_output(
-        ["wrk", "-t1", "-c1", "-d1s", "-H", "Prefer: http-status",
-         f"http://{node}/discovery/{target}"], text=True)
+    report = run(
+        "wrk", "-t1", "-c1", "-d1s", "-H", "Prefer: http-status", f"{node.url}/discovery/{target}")
     count = re.search(r"(\d+) requests in", report)[1]
     assert f"Non-2xx or 3xx responses: {count}" in report
 
@@ -94,24 +79,22 @@ def example(folder, name):
     return folder / name
 
 
-def test_the_provider_of_the_guide_registers_returns_and_leaves(programs, tmp_path):
-    dead, node = f"127.0.0.1:{free_port()}", start_node(programs, tmp_path)
-    provider = programs.start("sh", example(tmp_path, "provider.sh"), dead, node)
-    assert eventually(lambda: instances(node, "stock", "dev")) == {"stock-1": "http://10.0.0.1:80"}
-    post(node, "cancel", env="dev", zone="local", appid="stock", hostname="stock-1")
-    eventually(lambda: instances(node, "stock", "dev"))
+def test_the_provider_of_the_guide_registers_returns_and_leaves(programs, node, tmp_path):
+    provider = programs.start("sh", example(tmp_path, "provider.sh"), free_address(), node)
+    assert eventually(lambda: node.instances("stock")) == {"stock-1": "http://10.0.0.1:80"}
+    node.cancel("stock", "stock-1", "local")
+    eventually(lambda: node.instances("stock"))
     provider.terminate()
     provider.wait(10)
-    assert not instances(node, "stock", "dev")
+    assert not node.instances("stock")
 
 
-def test_the_consumer_of_the_guide_follows_weights_changes_and_a_restart(programs, tmp_path):
-    dead, node = f"127.0.0.1:{free_port()}", start_node(programs, tmp_path)
-    first, script = programs.all[0], example(tmp_path, "consumer.py")
+def test_the_consumer_of_the_guide_follows_weights_changes_and_a_restart(programs, node, tmp_path):
+    script = example(tmp_path, "consumer.py")
     script.write_text(script.read_text().replace("sleep(0.1)", "sleep(0.001)"))
     calls = tmp_path / "calls"
     with calls.open("w") as output:
-        programs.start(sys.executable, "-I", script, dead, node, stdout=output)
+        programs.start(sys.executable, "-I", script, free_address(), node, stdout=output)
 
     def next_calls(count):
         start = len(calls.read_text().split())
@@ -119,25 +102,24 @@ def test_the_consumer_of_the_guide_follows_weights_changes_and_a_restart(program
                           and calls.read_text().split()[start:start + count])
 
     for host, zone, weight in ("far", "b", 10), ("light", "local", 10), ("heavy", "local", 90):
-        register(node, "stock", host, f"http://{host}:80", "dev", zone, {"weight": str(weight)})
+        node.register("stock", host, f"http://{host}:80", zone, {"weight": str(weight)})
     eventually(lambda: "http://heavy:80" in next_calls(10))
     chosen = next_calls(1000)
     assert set(chosen) == {"http://light:80", "http://heavy:80"}
     assert 800 < chosen.count("http://heavy:80") < 970
-    post(node, "cancel", env="dev", zone="local", appid="stock", hostname="heavy")
+    node.cancel("stock", "heavy", "local")
     eventually(lambda: set(next_calls(50)) == {"http://light:80"})
-    first.kill()
-    first.wait()
+    node.kill()
     assert set(next_calls(50)) == {"http://light:80"}
-    start_node(programs, tmp_path, address=node)
-    register(node, "stock", "new", "http://new:80", "dev", "local")
+    node.start()
+    node.register("stock", "new", "http://new:80", "local")
     eventually(lambda: set(next_calls(50)) == {"http://new:80"})
 
     def has_stopped():
         before = calls.read_text()
         for _ in range(50):
-            instances(node, "stock", "dev")
+            node.instances("stock")
         return calls.read_text() == before
 
-    post(node, "cancel", env="dev", zone="local", appid="stock", hostname="new")
+    node.cancel("stock", "new", "local")
     eventually(has_stopped)

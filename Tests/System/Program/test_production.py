@@ -3,26 +3,23 @@
 under_systemd.py follows the guide with the real package.
 """
 import contextlib
-import http.client
-import http.server
 import itertools
-import json
 import os
 import re
 import signal
 import socket
 import ssl
-import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+from harness import DISCOVERY, GATEWAY, ROOT, ZONE, Client, Host, Response, StandIn, eventually, ip
 from production import (
-    ADDED, ADDRESSES, BLOCKS, DEAD, LASTING, REPLACEMENT, change_ca, follow, give_token,
+    ADDED, ADDRESSES, BLOCKS, DEAD, REPLACEMENT, Shell, change_ca, follow, give_token,
     renew_certificates, rotate_token, settle)
-from support import DISCOVERY, GATEWAY, ROOT, Host, eventually
 
 UNIT = (ROOT / "config/debian/discovery.service").read_text()
 # A user namespace has only one group.
@@ -36,24 +33,23 @@ TOOLS = {
 }
 
 
-class Machine:
+class Machine(Shell):
     """Begins as the package leaves it: with the package's configuration, and a running node."""
 
     def __init__(self, site, address):
-        self.site, self.address, self.exports = site, address, ""
-        self.host, self.node, self.starts = Host(site.programs, site.folder), None, 0
+        self.site, self.address, self.variables = site, address, site.variables
+        self.host, self.node, self.starts = Host(site.programs), None, 0
         self.root = Path(f"/proc/{self.host.holder.pid}/root")
         self.runtime = site.folder / f"run-{address}"
         self.runtime.mkdir()
         (site.folder / address).write_text(str(self.host.holder.pid))
-        status, printed = self.type(f"""
+        self.run(f"""
             ip address add {address}/14 dev eth0
             mount -t tmpfs state /var/lib
             mkdir /var/lib/discovery /var/lib/etc /var/lib/work
             mount -t overlay etc -o lowerdir=/etc,upperdir=/var/lib/etc,workdir=/var/lib/work /etc
             sed -i '1i discovery-tls:x:{GROUP}:' /etc/group
             install -D -m 644 {ROOT}/config/debian/discovery.toml /etc/discovery/discovery.toml""")
-        assert status == 0, printed
         self.restart()
 
     def restart(self):
@@ -82,38 +78,32 @@ class Machine:
         self.host.remove()
         (self.site.folder / self.address).unlink()
 
-    def type(self, commands):
-        """The exit status and the output. Variables stay exported for later commands."""
-        script = f"cd {self.site.folder}\n{self.exports}{commands}"
-        self.exports += "".join(LASTING.findall(commands))
-        result = subprocess.run(
-            ["nsenter", "-t", str(self.host.holder.pid), "-n", "-m", "bash", "-ec", script],
-            env=self.site.variables, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, timeout=120)
-        return result.returncode, result.stdout
+    def words(self, script):
+        return [*self.host.entry, "bash", "-ec", f"cd {self.site.folder}\n{script}"]
 
 
-class Site(http.server.HTTPServer):
+class Site(StandIn):
     """The machines by their addresses, and their stand-in for systemd."""
 
-    class Systemd(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            _, address, action = self.path.split("/")
-            getattr(self.server.machines[address], action.replace("-", "_"))()
-            self.send_response(200)
-            self.end_headers()
-
     def __init__(self, programs, folder):
-        super().__init__((GATEWAY, 0), self.Systemd)
+        super().__init__(self.systemd, GATEWAY)
         self.programs, self.folder, self.machines = programs, folder, {}
         (folder / "discovery").symlink_to(DISCOVERY)
         for name, script in TOOLS.items():
             (folder / name).write_text(f"#!/bin/sh\n{script}\n")
             (folder / name).chmod(0o755)
         self.variables = {
-            "PATH": f"{folder}:{os.environ['PATH']}", "SITE": str(folder),
-            "SYSTEMD": f"http://{GATEWAY}:{self.server_port}"}
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+            "PATH": f"{folder}:{os.environ['PATH']}", "SITE": str(folder), "SYSTEMD": self.url}
+
+    def systemd(self, request):
+        _, address, action = request.path.split("/")
+        getattr(self.machines[address], action.replace("-", "_"))()
+        return Response()
+
+    def client(self, address, token):
+        """Trusts the CA file as it is now."""
+        context = ssl.create_default_context(cafile=self.folder / "cluster/ca.crt")
+        return Client(f"{address}:7443", tls=context, token=token, env="prod")
 
     def add(self, address):
         self.machines[address] = Machine(self, address)
@@ -122,30 +112,16 @@ class Site(http.server.HTTPServer):
 
 @pytest.fixture
 def site(programs, tmp_path_factory):
-    subprocess.run("ip route add 10.0.0.0/14 dev bridge0".split(), check=True)
+    ip("route add 10.0.0.0/14 dev bridge0")
     # The path of a Unix socket must be short.
     with Site(programs, tmp_path_factory.mktemp("site")) as site:
         yield site
         site.shutdown()
-    subprocess.run("ip route del 10.0.0.0/14 dev bridge0".split(), check=True)
+    ip("route del 10.0.0.0/14 dev bridge0")
 
 
-def call(site, address, token, route, form=None):
-    """The data of a successful response, over a new connection."""
-    context = ssl.create_default_context(cafile=site.folder / "cluster/ca.crt")
-    headers = {
-        "Authorization": f"Bearer {token}", "Content-Type": "application/x-www-form-urlencoded"}
-    with contextlib.closing(
-            http.client.HTTPSConnection(address, 7443, timeout=10, context=context)) as node:
-        node.request("POST" if form else "GET", f"/discovery/{route}", form, headers)
-        response = json.load(node.getresponse())
-    assert response["code"] == 0, (address, route, response)
-    return response.get("data")
-
-
-def versions(site, address, token):
-    zones = call(site, address, token, "fetch?appid=shop.cart&env=prod&status=1")["instances"]
-    return {each["hostname"]: each["version"] for zone in zones.values() for each in zone}
+def versions(client):
+    return {name: each["version"] for name, each in client.records("shop.cart", 1).items()}
 
 
 @contextlib.contextmanager
@@ -155,13 +131,11 @@ def load(site, addresses, token):
 
     def work():
         for count, address in enumerate(itertools.cycle(addresses)):
-            name = f"cart-{address}"
-            form = f"appid=shop.cart&env=prod&zone=sh001&hostname={name}"
-            call(site, address, token, "register",
-                 f"{form}&status=1&addrs=grpc://{GATEWAY}:{site.server_port}&version={count}")
-            call(site, address, token, "renew", form)
+            name, client = f"cart-{address}", partial(site.client, address, token)
+            client().register("shop.cart", name, f"grpc://{site.address}", version=count)
+            client().write("renew", appid="shop.cart", zone=ZONE, hostname=name)
             written[name] = str(count)
-            assert versions(site, address, token)[name] == str(count)
+            assert versions(client())[name] == str(count)
             if done.is_set():
                 return count
 
@@ -175,6 +149,7 @@ def load(site, addresses, token):
         assert rounds.result() > len(addresses)
 
 
+@pytest.mark.long(100)
 def test_the_guide_leads_to_a_locked_down_cluster_whose_changes_fail_no_request(site):
     machines = [site.add(address) for address in ADDRESSES]
     workstation = machines[0]
@@ -200,7 +175,7 @@ def test_the_guide_leads_to_a_locked_down_cluster_whose_changes_fail_no_request(
         settle(workstation, 7)
 
     for machine in site.machines.values():
-        eventually(lambda: versions(site, machine.address, team) == written)
+        eventually(lambda: versions(site.client(machine.address, team)) == written)
         assert machine.starts == 2, "only the first installation restarts a node"
         files = {each.name: each.stat() for each in (machine.root / "etc/discovery").iterdir()}
         assert {name: (each.st_gid, each.st_mode & 0o777) for name, each in files.items()} == {

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from support import DISCOVERY, ROOT, eventually, get
+from harness import DISCOVERY, ROOT, eventually, get
 
 
 def timeless(text):

@@ -7,12 +7,12 @@ import sys
 import pytest
 import yaml
 
-from support import ROOT, needs
+from harness import ROOT
 
 WORKFLOWS = sorted((ROOT / ".github/workflows").glob("*.yml"))
 
 
-@needs("actionlint")
+@pytest.mark.needs("actionlint")
 def test_actionlint_passes():
     subprocess.run(["actionlint", *WORKFLOWS], check=True)
 

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 import production
-from support import GATEWAY, Host, Programs, eventually, free_port, get, instances
+from harness import GATEWAY, Host, Node, Programs, Refused, children, eventually, free_port
 
 BASE, PACKAGE = Path(os.environ["SYSTEMD_ROOT"]), Path(os.environ["PACKAGE"])
 CONFIGURATION = "/etc/discovery/discovery.toml"
@@ -68,19 +68,15 @@ def remove_cgroup(cgroup):
     subprocess.run(["find", cgroup, "-depth", "-type", "d", "-delete"])
 
 
-def children(pid):
-    return Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-
-
-class Machine:
+class Machine(production.Shell):
     def __init__(self, programs, folder, name, address, cgroup):
-        self.name, self.address, self.exports = name, address, ""
+        self.name, self.address = name, address
         self.programs, self.root, self.cgroup = programs, folder / name, cgroup / name
         subprocess.run(["cp", "-a", BASE, self.root], check=True)
         shutil.copy(PACKAGE, self.root / "home/ann")
         (self.root / "etc/hostname").write_text(name)
         (self.root / "etc/hosts").write_text(f"127.0.0.1 localhost\n{self.address} {name}\n")
-        self.network = f"--net=/proc/{Host(programs, folder).holder.pid}/ns/net"
+        self.network = f"--net=/proc/{Host(programs).holder.pid}/ns/net"
         self.ip(f"address add {self.address}/{24 if address == MANAGED else 14} dev eth0")
         self.boot()
         self.run(f"sudo apt install -y ./{PACKAGE.name}")
@@ -109,24 +105,13 @@ class Machine:
         self.container.wait(timeout=30)
         remove_cgroup(self.cgroup)
 
-    def type(self, commands):
-        """The exit status and the output. Variables stay exported for later commands."""
+    def words(self, script):
         init = [each for nspawn in children(self.container.pid) for each in children(nspawn)]
         if not init:
-            return 1, "the container has not started"
-        script = self.exports + commands
-        self.exports += "".join(production.LASTING.findall(commands))
-        result = subprocess.run(
-            ["nsenter", "--target", init[-1], "--all", "--root", "--wd", "/usr/sbin/runuser",
-             "--login", "ann", "--command", f"bash -ec {shlex.quote(script)}"],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            timeout=180)
-        return result.returncode, result.stdout
-
-    def run(self, commands):
-        status, printed = self.type(commands)
-        assert status == 0, f"{commands}\nprints:\n{printed}"
-        return printed
+            raise Refused("the container has not started")
+        return ["nsenter", "--target", str(init[-1]), "--all", "--root", "--wd",
+                "/usr/sbin/runuser", "--login", "ann", "--command",
+                f"bash -ec {shlex.quote(script)}"]
 
     def write(self, path, text, mode=0o644):
         (self.root / path[1:]).write_text(text)
@@ -161,7 +146,7 @@ def machines(folder, addresses):
     own = re.search(r"(?m)^0::/(.*)", Path("/proc/self/cgroup").read_text())[1]
     cgroup = Path(mount.strip(), own, f"discovery-test-{os.getpid()}-{folder.name}")
     cgroup.mkdir()
-    programs = Programs()
+    programs = Programs(folder)
     try:
         yield [Machine(programs, folder, *each, cgroup) for each in addresses.items()]
     finally:
@@ -193,14 +178,11 @@ def client(tmp_path_factory):
 
 @pytest.fixture
 def node(client, programs):
-    """The address of a node outside the machine, which the machine's `forward` calls."""
-    address = f"{GATEWAY}:{free_port()}"
-    programs.start(
-        client.root / "usr/bin/discovery", "serve", "--listen", address, "--admin", "",
-        "--zone", "sh001", "--env", "dev")
-    eventually(lambda: get(f"http://{address}/discovery/nodes"))
-    client.write("/etc/discovery/forward", f"NODES={address}\n")
-    return address
+    """A node outside the machine, which the machine's `forward` calls."""
+    program = client.root / "usr/bin/discovery"
+    node = Node(programs, address=f"{GATEWAY}:{free_port()}", program=program).start()
+    client.write("/etc/discovery/forward", f"NODES={node}\n")
+    return node
 
 
 def settle(cluster):
@@ -310,10 +292,10 @@ def test_a_service_registers_at_the_boot_and_deregisters_at_the_shutdown(client,
         assert client.show("shop", "ActiveState") == "active", "the registration has failed"
         listens = client.show("discovery-forward", "ActiveEnterTimestampMonotonic")
         assert 0 < int(listens) <= int(client.show("shop", "InactiveExitTimestampMonotonic"))
-        eventually(lambda: instances(node, "shop", "dev"), seconds=30)
+        eventually(lambda: node.instances("shop"), seconds=30)
 
         client.shut_down()
-        assert not instances(node, "shop", "dev"), "the deregistration has not arrived"
+        assert not node.instances("shop"), "the deregistration has not arrived"
 
 
 @pytest.mark.parametrize("missing", ["token", "address", "settings"])

@@ -1,4 +1,4 @@
-"""Plays and judges the history of one seed: python3 -m twins SEED ROUNDS LOGS."""
+"""Plays and judges the history of one seed: python3 -m Program.twins SEED ROUNDS LOGS."""
 import sys
 import tempfile
 from pathlib import Path
@@ -25,7 +25,7 @@ def main(seed, rounds, logs):
             stage.violations.append((stage.clock.now(), f"the history ends early: {error}"))
         finally:
             violations = stage.verdict()
-            stage.site.launcher.close()
+            stage.site.network.programs.close()
     show(stage.timeline + [(second, f"VIOLATION {text}") for second, text in violations])
     times = " ".join(f"{seconds:.1f}" for seconds in stage.deliveries)
     print(f"seed {seed} ({plan.layout}): {len(violations)} violations; "

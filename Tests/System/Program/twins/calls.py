@@ -1,24 +1,17 @@
 """The failover of an ordinary client, which is the same on both machines."""
 import collections
-import http.client
-import urllib.parse
 
-from replies import send
+from harness import JSON, Client
 
-ENV, ZONE = "dev", "a"
+ZONE = "a"
 # The seconds in which a client tries all its addresses. `forward` may take 3 of them.
 PATIENCE = 6
 # The seconds between two tries.
 PAUSE = 0.2
-JSON = "application/json"
 
 
 class Failed(Exception):
     """No address has given a response that the client can use."""
-
-
-def native_target(route, **parameters):
-    return f"/discovery/{route}?{urllib.parse.urlencode({'env': ENV, **parameters})}"
 
 
 def has_code(*codes):
@@ -29,19 +22,19 @@ def has_status(*statuses):
     return lambda reply: reply.status in statuses
 
 
-class Client:
+class Failover:
     """Stays with an address until a call fails, and then tries the next."""
 
     def __init__(self, addresses, patience=PATIENCE):
-        self.addresses = collections.deque(addresses)
-        self.timeout = patience / len(addresses)
+        self.addresses, self.timeout = collections.deque(addresses), patience / len(addresses)
 
     def call(self, method, target, is_usable, body=None, headers=None, hold=0):
         headers = {"Accept": JSON} | ({"Content-Type": JSON} if body else {}) | (headers or {})
         for _ in range(len(self.addresses)):
             try:
-                reply = send(self.addresses[0], method, target, body, headers, self.timeout + hold)
-            except (OSError, http.client.HTTPException) as error:
+                reply = Client(self.addresses[0], self.timeout + hold).send(
+                    method, target, body, headers)
+            except OSError as error:
                 cause = repr(error)
             else:
                 if is_usable(reply):

@@ -6,7 +6,9 @@ tells its generation in every API, whichever node has served it.
 import json
 from dataclasses import dataclass
 
-from .calls import PAUSE, ZONE, Client, Failed, has_code, has_status, native_target
+from harness import native_target
+
+from .calls import PAUSE, ZONE, Failed, Failover, has_code, has_status
 from .plan import NODES
 from .site import address_of
 
@@ -22,7 +24,7 @@ class Feed:
 
     def __init__(self):
         self.generation = 0
-        self.client = Client([address_of(node) for node in NODES], patience=30)
+        self.client = Failover([address_of(node) for node in NODES], patience=30)
 
     @property
     def port(self):

@@ -4,9 +4,12 @@ import itertools
 import random
 from dataclasses import dataclass
 
+from harness import SUBNET
+
 NODES = ("a1", "a2", "a3")
 BEHIND, DIRECT, PROXY = "am1", "am2", "am3"
 MACHINES = (BEHIND, DIRECT)
+HOSTS = (*NODES, *MACHINES, PROXY)
 # The addresses that `forward` and the direct programs are given. With the proxy alone, a firewall
 # keeps both machines from the nodes.
 LAYOUTS = {"nodes": NODES, "proxy": (PROXY,), "mixed": (PROXY, "a2", "a3")}
@@ -17,6 +20,10 @@ HEARTBEATS = (1, 30, 30)
 TTL = 4
 # Longer than the 2 s in which a node stores a lease, so that the next kill loses no write.
 LEAST_CALM = 3
+
+
+def ip_of(host):
+    return f"{SUBNET}.{10 + HOSTS.index(host)}"
 
 
 class Step(enum.Enum):

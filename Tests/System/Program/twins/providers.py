@@ -5,10 +5,8 @@ import queue
 import socket
 from dataclasses import dataclass
 
-from cast import ip_of
-
 from .calls import PAUSE, Failed
-from .plan import BEHIND, STARTS, Step
+from .plan import BEHIND, STARTS, Step, ip_of
 from .writes import WRITES
 
 

@@ -2,7 +2,7 @@
 import contextlib
 from dataclasses import dataclass
 
-from .calls import Client, Failed, has_code
+from .calls import Failed, Failover, has_code
 from .plan import NODES
 from .site import address_of
 
@@ -44,7 +44,7 @@ class Readings:
         self.clock, self.by_node = clock, {node: [] for node in NODES}
 
     def follow(self, node):
-        client = Client([address_of(node)])
+        client = Failover([address_of(node)])
         while self.clock.sleep(INTERVAL):
             begin = self.clock.now()
             with contextlib.suppress(Failed):

@@ -1,26 +1,20 @@
 """Three nodes with stores, HAProxy and `forward`, and the faults that they are put under."""
-import json
-import os
 import signal
 import socket
 import time
 
-from cast import NODE_PORT, SUBNET, ip_of
-from network import Network
-from processes import Launcher
+from harness import NODE_PORT, SUBNET, Forward, Node, Router
 
-from .calls import ENV, ZONE, Client, Failed, has_code
-from .plan import BEHIND, DIRECT, MACHINES, NODES, PROXY, Faults
+from .calls import ZONE, Failed, Failover, has_code
+from .plan import BEHIND, DIRECT, HOSTS, MACHINES, NODES, PROXY, Faults, ip_of
 
 FORWARD = f"127.0.0.1:{NODE_PORT}"
 NODE_SETTINGS = """
 nodes = {seeds}
-env = {{ zone = "{zone}", host = "{name}", DeployEnv = "{env}" }}
-httpServer = {{ addr = "{address}", loops = 1, trusted_proxies = ["{proxy}"] }}
+httpServer = {{ loops = 1, trusted_proxies = ["{proxy}"] }}
 cluster.token = "the-token-of-the-twins"
 checks.allow = ["{subnet}.0/24"]
 limits.address_percent = 100
-store.folder = "{store}"
 consul.enabled = true
 eureka.enabled = true
 """
@@ -54,8 +48,8 @@ class Site:
     """Each site needs a process of its own, because it changes the process's namespaces."""
 
     def __init__(self, plan, logs, disk):
-        self.plan, self.disk, self.network = plan, disk, Network()
-        self.launcher = Launcher(os.environ["DISCOVERY_PROGRAM"], self.network, logs)
+        self.plan, self.disk = plan, disk
+        self.network = Router({host: ip_of(host) for host in HOSTS}, logs)
         self.proxy_socket, self.proxy_map = disk / "proxy.socket", disk / "proxy.map"
         self.addresses = [address_of(host) for host in plan.addresses]
         self.processes, self.faults, self.last_node_start = {}, Faults(), 0
@@ -68,12 +62,12 @@ class Site:
             self.start_proxy()
 
     def start_node(self, name):
-        settings = self.disk / f"{name}.toml"
-        settings.write_text(NODE_SETTINGS.format(
-            seeds=json.dumps([address_of(node) for node in NODES]), zone=ZONE, name=name, env=ENV,
-            address=address_of(name), proxy=ip_of(PROXY), subnet=SUBNET, store=self.disk / name))
+        settings = NODE_SETTINGS.format(
+            seeds=[address_of(node) for node in NODES], proxy=ip_of(PROXY), subnet=SUBNET)
         self.last_node_start = time.time_ns()
-        self.processes[name] = self.launcher.start(name, name, "serve", "--config", str(settings))
+        self.processes[name] = Node(
+            self.network.at(name, name), settings, "--zone", ZONE, "--host", name, "--store",
+            self.disk / name, address=address_of(name)).launch().process
 
     def start_proxy(self):
         self.proxy_map.write_text("status 0\n")
@@ -83,13 +77,13 @@ class Site:
             socket=self.proxy_socket, address=address_of(PROXY),
             is_404=f"{status} 404", is_500=f"{status} 500",
             servers="\n".join(f"    server {node} {address_of(node)}" for node in NODES)))
-        self.processes[PROXY] = self.launcher.start(
-            PROXY, "proxy", "-db", "-f", str(settings), program="haproxy")
+        self.processes[PROXY] = self.network.at(PROXY, "proxy").start(
+            "haproxy", "-db", "-f", settings)
 
     def start_forward(self):
-        self.processes["forward"] = self.launcher.start(
-            BEHIND, "forward", "forward", "--listen", FORWARD, "--state", str(self.disk / "state"),
-            "--server", ",".join(self.addresses))
+        self.processes["forward"] = Forward(
+            self.network.at(BEHIND, "forward"), ",".join(self.addresses), "--state",
+            self.disk / "state", address=FORWARD).launch().process
 
     def end(self, name, number):
         process = self.processes.pop(name)
@@ -107,7 +101,7 @@ class Site:
 
     def closed_paths(self):
         """A node has returned when the direct machine gets its response."""
-        client = Client(self.addresses, patience=0.2 * len(self.addresses))
+        client = Failover(self.addresses, patience=0.2 * len(self.addresses))
         try:
             with self.network.on(DIRECT):
                 client.call("GET", "/discovery/nodes", has_code(0))

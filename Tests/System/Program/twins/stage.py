@@ -3,10 +3,10 @@ import itertools
 import signal
 from functools import partial
 
-from clock import Clock
+from harness import Clock
 
 from . import demands, judge
-from .calls import PATIENCE, Client
+from .calls import PATIENCE, Failover
 from .consumers import APP, EMPTY, HOLD, Consumer, Feed
 from .demands import is_delivered, is_served
 from .plan import BEHIND, DIRECT, MACHINES, NODES, TTL, Faults, Step
@@ -33,12 +33,12 @@ class Stage:
         self.readings = Readings(self.clock)
         addresses = {BEHIND: [FORWARD], DIRECT: site.addresses}
         self.providers = {
-            machine: {role: Provider(role, machine, Client(addresses[machine]), site.network,
+            machine: {role: Provider(role, machine, Failover(addresses[machine]), site.network,
                                      self.clock) for role in plan.roles}
             for machine in MACHINES}
         self.consumers = {
-            machine: [Consumer(kind, machine, Client(addresses[machine]), site.network, self.clock,
-                               self.feed) for kind in Consumer.KINDS]
+            machine: [Consumer(kind, machine, Failover(addresses[machine]), site.network,
+                               self.clock, self.feed) for kind in Consumer.KINDS]
             for machine in MACHINES}
         self.behind = list(self.providers[BEHIND].values())
         self.demands, self.violations, self.timeline = [], [], []

@@ -6,7 +6,9 @@ A registration states the provider's `life`, so that a restart on the same port 
 import json
 import time
 
-from .calls import ZONE, has_code, has_status, native_target
+from harness import eureka_instance, native_target
+
+from .calls import ZONE, has_code, has_status
 from .plan import TTL
 
 
@@ -34,11 +36,10 @@ class Native(Writes):
 class Eureka(Writes):
     def register(self, port, life):
         self.dirty = int(time.time() * 1000)
-        self.call("POST", f"/eureka/apps/{self.app.upper()}", has_status(204), {"instance": {
-            "instanceId": self.name, "app": self.app.upper(), "hostName": self.ip,
-            "ipAddr": self.ip, "status": "UP", "port": {"$": port, "@enabled": "true"},
-            "dataCenterInfo": {"name": "MyOwn"}, "metadata": {"life": str(life)},
-            "lastDirtyTimestamp": str(self.dirty)}})
+        instance = eureka_instance(self.app.upper(), self.name, self.ip, port,
+                                   metadata={"life": str(life)}, lastDirtyTimestamp=str(self.dirty))
+        self.call("POST", f"/eureka/apps/{self.app.upper()}", has_status(204),
+                  {"instance": instance})
 
     def beat(self):
         target = f"{self.path()}?status=UP&lastDirtyTimestamp={self.dirty}"
