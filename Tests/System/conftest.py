@@ -10,15 +10,24 @@ from harness import Node, Programs, Site, new_bridge
 from harness.names import NameServer
 
 
+def is_timed(item):
+    """Tests that judge times are in groups, whose tests run one after the other."""
+    return item.get_closest_marker("xdist_group") is not None
+
+
 def pytest_runtest_setup(item):
+    # Only root can raise a priority again, so the timed tests are the first of their worker.
+    if not is_timed(item):
+        os.setpriority(os.PRIO_PROCESS, 0, max(10, os.getpriority(os.PRIO_PROCESS, 0)))
     for mark in item.iter_markers("needs"):
         if not all(map(shutil.which, mark.args)):
             pytest.skip(f"needs {mark.args}")
 
 
 def pytest_collection_modifyitems(items):
-    """The longest tests begin first, so that the run does not end with one of them alone."""
-    items.sort(key=lambda item: -sum(mark.args[0] for mark in item.iter_markers("long")))
+    """The longest tests begin early, so that the run does not end with one of them alone."""
+    items.sort(key=lambda item: (
+        not is_timed(item), -sum(mark.args[0] for mark in item.iter_markers("long"))))
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -113,7 +113,8 @@ def unknown(found):
         line for line in found if not any(re.search(each["match"], line) for each in KNOWN))
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.parametrize(
+    "seed", [1, *(pytest.param(seed, marks=pytest.mark.release) for seed in (2, 3))])
 def test_writes_and_lists_are_those_of_consul(pair, seed):
     draw, port = random.Random(seed), backend().server_port
     found = {}

@@ -9,6 +9,7 @@ from mirrors import Mirror, Proxy, Reader, listed, once
 from servers import Consul
 
 pytestmark = pytest.mark.needs("consul")
+SETTINGS = "consul.enabled = true"
 SERVICES = ["web", "web-canary", "pay", "db"]
 
 
@@ -106,7 +107,7 @@ class Changes:
 
 
 @pytest.mark.long(70)
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.release)])
 def test_the_mirror_converges_after_each_random_change(programs, consul, node, seed):
     changes = Changes(consul, seed)
     for _ in range(5):

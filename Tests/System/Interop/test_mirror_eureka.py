@@ -1,6 +1,5 @@
 """`discovery mirror eureka` between the recorded responses of a real Eureka and a node."""
 import base64
-import contextlib
 import copy
 import gzip
 import json
@@ -10,8 +9,8 @@ from functools import partial
 import pytest
 
 from harness import (
-    Node, Refused, Response, StandIn, eventually, free_port, native_target, new_certificate)
-from mirrors import SETTINGS, Mirror, Reader, listed, once
+    Response, StandIn, eventually, free_port, full_at, native_target, new_certificate)
+from mirrors import Mirror, Reader, listed, once
 from test_recordings import FOLDER
 
 RECORDED = {
@@ -192,26 +191,10 @@ def test_a_zone_that_joins_later_gets_its_copies(programs, node):
     eventually(lambda: '"zone":"b"' in fetch() and '"zone":"sh001"' not in fetch(), 30)
 
 
-def fill(node, size, count=1_000):
-    """Registers instances until the node refuses one, and returns the last that it has taken."""
-    taken = ""
-    with contextlib.suppress(Refused):
-        for name in (f"{size}-{number}" for number in range(count)):
-            node.register("filler", name, "tcp://a.invalid:1", metadata={"a": "x" * size})
-            taken = name
-    return taken
-
-
-def test_a_full_node_gets_room_when_a_missing_copy_has_had_its_time(programs):
+def test_a_full_node_gets_room_when_a_missing_copy_has_had_its_time(programs, node):
     """Each refusal ends the mirror's round, which must not stop the count."""
-    node = Node(programs, SETTINGS + "limits.memory_megabytes = 64\n").start()
-    # The last instance may exceed the limit, so it is a small one. Then some of six copies fit.
-    room = fill(node, 3_000, count=1)
-    node.cancel("filler", fill(node, 55_000))
-    fill(node, 0)
-    node.cancel("filler", room)
     eureka = Eureka().show(*[shop(instanceId=f"old-{number}") for number in range(6)])
-    mirror = Mirror(programs, "eureka", eureka.url, node, "--keep-missing", "3s")
+    mirror = Mirror(programs, "eureka", eureka.url, full_at(node, 3), "--keep-missing", "3s")
     eventually(lambda: listed(node, "shop") and mirror.gauge("instances_refused"))
     eureka.delay = 0.4
     eureka.show(*[shop(instanceId=f"new-{number}") for number in range(6)])

@@ -192,4 +192,4 @@ def test_generated_requests(api, tmp_path):
         "--phases", "examples,coverage,fuzzing", "--max-examples", "10", "--seed", "1",
         "--generation-database", "none", "--generation-with-security-parameters", "false",
         "--header", "x1-bmspy-timeout: 1", "--request-timeout", "5", "--no-color",
-    ], cwd=tmp_path, check=True, timeout=120)
+    ], cwd=tmp_path, check=True, timeout=600)

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from harness import Node, backend, eventually, free_port
+from harness import ZONE, Node, backend, eventually, free_port
 from test_grpc import connections, start_server
 from test_traffic import envoy, grpc, haproxy_by_dns
 
@@ -43,15 +43,23 @@ class Release:
         assert set(answers) <= set(self.addresses)
         return sum(n for name, n in answers.items() if name.startswith(prefix)) * 100 / count
 
+    def weight_percent(self, name):
+        rows = self.node.read("balance", appid="demo.hello", zone=ZONE)["instances"]
+        weights = {each["hostname"]: each["weight"] for each in rows}
+        return 100 * weights[name] / sum(weights.values())
+
     def stable_connections(self):
         stable = [self.addresses[name] for name in ["old1", "old2", "old3"]]
         return connections(self.process, stable)
 
 
-CLIENTS = [pytest.param(envoy, marks=pytest.mark.needs("envoy")), haproxy_by_dns, grpc]
+ENVOY, RELEASE = pytest.mark.needs("envoy"), pytest.mark.release
 
 
-@pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.long(60)
+@pytest.mark.parametrize("client", [
+    pytest.param(envoy, marks=ENVOY), pytest.param(haproxy_by_dns, marks=RELEASE),
+    pytest.param(grpc, marks=RELEASE)])
 def test_a_canary_gets_its_share_and_none_after_a_rollback(client, programs):
     """gRPC draws each call by lot: one point of 10,000 calls is over four standard deviations."""
     release = Release(client, programs)
@@ -68,7 +76,7 @@ def test_a_canary_gets_its_share_and_none_after_a_rollback(client, programs):
             time.sleep(0.5)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         scaling = pool.submit(scale)
-        assert 4 <= release.percent("new", 10_000) <= 6
+        assert 4 <= release.percent("new", 10_000 if client is grpc else 3_000) <= 6
         scaling.result()
     eventually(lambda: release.percent("old7", 100) > 0)
 
@@ -81,7 +89,9 @@ def test_a_canary_gets_its_share_and_none_after_a_rollback(client, programs):
         assert len(held) == 3 and release.stable_connections() == held
 
 
-@pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.long(50)
+@pytest.mark.parametrize("client", [
+    grpc, pytest.param(envoy, marks=[ENVOY, RELEASE]), pytest.param(haproxy_by_dns, marks=RELEASE)])
 def test_a_new_instance_warms_up_without_a_new_connection(client, programs):
     release = Release(client, programs)
     held = release.stable_connections()
@@ -92,7 +102,8 @@ def test_a_new_instance_warms_up_without_a_new_connection(client, programs):
     own = connections(release.process, [release.addresses["new1"]])
     # A shorter window brings the next steps forward.
     release.run("warm-up set demo.hello --over 30s")
-    eventually(lambda: release.percent("new", 1_000) > 11, seconds=40)
+    eventually(lambda: release.weight_percent("new1") > 11, seconds=40)
+    eventually(lambda: release.percent("new", 1_000) > 11, seconds=20)
     if client is not haproxy_by_dns:
         assert release.stable_connections() == held
         assert connections(release.process, [release.addresses["new1"]]) == own

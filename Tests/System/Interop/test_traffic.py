@@ -73,9 +73,10 @@ def grpc(programs, node, dns):
     return start_caller(programs, node)
 
 
+@pytest.mark.long(20)
 @pytest.mark.parametrize("client", [
     go_sdk, pytest.param(envoy, marks=pytest.mark.needs("envoy")), haproxy_by_dns,
-    haproxy_by_watch, grpc])
+    haproxy_by_watch, pytest.param(grpc, marks=pytest.mark.release)])
 def test_requests_follow_each_kind_of_rule(client, programs):
     dns = free_port()
     node = Node(programs, f"""

@@ -11,9 +11,10 @@ from pathlib import Path
 import pytest
 
 from harness import (
-    DISCOVERY, ZONE, Host, Node, Refused, Response, StandIn, attempt, children, enforcing,
-    eventually, free_address, get, new_certificate, new_token)
+    DISCOVERY, ZONE, Host, Node, Response, StandIn, attempt, children, enforcing, eventually,
+    free_address, full_at, get, new_certificate, new_token)
 
+pytestmark = pytest.mark.xdist_group("bench")
 FLEET = ["--instances", "50", "--consumers", "12", "--changes", "10", "--renew-every", "2s"]
 GENEROUS = ["--heartbeat-p99", "10s", "--heartbeat-max", "10s", "--change-p99", "10s",
             "--change-max", "10s"]
@@ -112,9 +113,11 @@ def test_a_stop_of_two_seconds_is_blamed_on_the_stopped_side(node, programs, sto
 
 
 def test_a_pace_that_nobody_can_keep_does_not_pass_and_is_not_reported(programs):
+    """Without consumers, because the backlog could keep them from connecting in time."""
     code, _, report = result(start(
         programs, [], "--instances", "2000", "--renew-every", "10ms", "--for", "500ms",
-        "--heartbeat-p99", "1ms", "--heartbeat-max", "1ms", "--change-max", "2s"))
+        "--consumers", "0", "--heartbeat-p99", "1ms", "--heartbeat-max", "1ms",
+        "--change-max", "2s"))
     assert code in [1, 3]
     assert report["heartbeats"]["per_second"] < 2 * report["heartbeats"]["count"]
 
@@ -169,15 +172,11 @@ def test_a_faulty_list_fails(node, programs, edit, reason):
     assert imitated(node) == []
 
 
-def test_a_refusal_for_memory_stops_the_run(programs):
-    node = Node(programs, "limits.memory_megabytes = 64\nstore.folder = 'none'").start()
-    with pytest.raises(Refused):
-        for number in range(2_000):
-            node.register("big", number, "http://big.invalid", metadata={"x": "x" * 50_000})
-    code, verdict, report = result(start(programs, [node], "--instances", "100000"))
+def test_a_refusal_for_memory_stops_the_run(programs, node):
+    code, verdict, report = result(start(programs, [full_at(node, 10)], "--instances", "100000"))
     assert (code, verdict) == (2, "fail")
     assert "-503" in report["reasons"]
-    assert node.instances("app-0", env=report["env"]) == {}
+    assert imitated(node) == []
 
 
 def test_ctrl_c_deregisters(node, programs):

@@ -89,6 +89,7 @@ def test_the_default_folder_keeps_writes_over_a_stop_that_names_them(site):
     eventually(lambda: site.services() == {"a", "b"})
 
 
+@pytest.mark.long(20)
 def test_readers_of_one_list_share_its_memory(site):
     for number in range(600):
         site.node.add_service(Name="big", ID=f"i{number}", Meta={"k": "a" * 500}, Tags=["b" * 999])

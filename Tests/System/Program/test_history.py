@@ -1,41 +1,39 @@
 """What a team learns from `why` and `events` beside other teams and operators."""
 import json
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness import Client, Node, enforcing, eventually, new_token
+from harness import ZONE, Node, enforcing, eventually, new_token
 
 pytestmark = pytest.mark.usefixtures("dev_env")
 
 
-def churn(node, times):
-    def repeat(host):
-        client = Client(node.address, keeps=True)
-        for _ in range(times // 4):
-            client.register("noisy", host, "http://x.invalid")
-            client.cancel("noisy", host)
-
-    with ThreadPoolExecutor(4) as pool:
-        list(pool.map(repeat, "abcd"))
+def churn(node, events):
+    """One update changes many instances, which costs far less than a request for each."""
+    hosts = [f"h{number}" for number in range(100)]
+    for host in hosts:
+        node.register("noisy", host, "http://x.invalid")
+    for turn in range(events // len(hosts)):
+        node.write("set", appid="noisy", zone=ZONE, hostname=hosts, status=[2 - turn % 2] * 100)
 
 
-@pytest.mark.long(90)
+@pytest.mark.long(60)
 def test_churn_cuts_only_its_own_history_also_after_restarts(programs, tmp_path):
     settings = f'store.folder = "{tmp_path}/store"\nlog.level = "error"'
     node = Node(programs, settings).start()
     node.register("shop", "h1", "http://10.0.0.1:80")
     node.register("noisy", "first", "http://10.0.0.2:80")
-    churn(node, 27_000)
-    for _ in range(3):
+    churn(node, 54_000)
+    for restarts in range(3):
+        if restarts:
+            node.stop()
+            node.start()
         story = node.run("why", "shop", "h1")
         assert "registered by" in story and "cut" not in story
         story = node.run("why", "noisy", "first")
         assert "registered by" not in story and story.startswith("The history is cut")
         assert "registered by" in node.run("events", "shop")
-        node.stop()
-        node.start()
 
 
 def test_a_team_learns_who_has_taken_its_instance_out(programs, tmp_path):

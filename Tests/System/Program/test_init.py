@@ -191,6 +191,7 @@ def test_a_lost_secret_or_acl_file_is_not_made_anew(damage):
     assert files() == before
 
 
+@pytest.mark.long(20)
 def test_the_next_run_completes_a_run_that_was_killed():
     Path("kill.c").write_text(KILL)
     run("cc -shared -fPIC -o kill.so kill.c")
@@ -227,6 +228,7 @@ def test_the_variables_of_the_operator_reload_and_load_test_all_nodes(programs):
     assert report["heartbeats"]["count"] > 0, report
 
 
+@pytest.mark.long(20)
 @pytest.mark.needs("java", "prometheus")
 def test_the_folders_run_as_they_are_and_clients_accept_them(programs):
     discovery("init cluster --env prod --zone a=localhost,127.0.0.2 --zone b=[::1]")

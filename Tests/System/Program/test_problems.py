@@ -22,6 +22,7 @@ def ask(node, *words):
     return ended.returncode, [(each["kind"], each["subject"].split()[0]) for each in problems]
 
 
+@pytest.mark.long(25)
 def test_all_nodes_blame_the_one_wrong_clock(programs, tmp_path):
     # libfaketime delays each timer by the error of the clock, so the error is small.
     nodes = start_cluster(programs, tmp_path, [[], faked_time(FAKETIME=-15), []])
@@ -31,6 +32,7 @@ def test_all_nodes_blame_the_one_wrong_clock(programs, tmp_path):
     assert ask(nodes[0], "upgrade-check") == (0, [])
 
 
+@pytest.mark.long(20)
 @pytest.mark.needs("strace")
 def test_a_hung_disk_forbids_a_restart(programs, tmp_path):
     nodes = start_cluster(programs, tmp_path, [[], []])

@@ -136,7 +136,7 @@ def load(site, addresses, token):
             client().write("renew", appid="shop.cart", zone=ZONE, hostname=name)
             written[name] = str(count)
             assert versions(client())[name] == str(count)
-            if done.is_set():
+            if done.wait(0.05):
                 return count
 
     with ThreadPoolExecutor(1) as pool:

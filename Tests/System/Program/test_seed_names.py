@@ -97,6 +97,7 @@ def test_a_node_whose_name_means_loopback_does_not_miss_itself(programs, dns):
     eventually(lambda: passes_upgrade_check(host, f"{host.address}:7171"), 60)
 
 
+@pytest.mark.long(15)
 def test_only_a_name_that_dns_denies_fails_its_check(programs, dns, dev_env):
     host = Host(programs, {"nsswitch.conf": "hosts: dns files\n"})
     dns.names |= {name: [GATEWAY] for name in ("broken.test", "gone.test")}

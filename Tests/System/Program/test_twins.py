@@ -8,20 +8,22 @@ import pytest
 pytestmark = pytest.mark.needs("haproxy", "nft")
 
 # One seed for each layout. In each, a write that is given up at a frozen node could arrive late.
-SEEDS = [int(seed) for seed in os.environ.get("TWINS_SEEDS", "5 7 18").split()]
+SEEDS = os.environ.get("TWINS_SEEDS", "5 7 18").split()
+# The seed 5 has both a proxy and nodes. The other layouts have only one of the two.
+FOR_RELEASES = [] if "TWINS_SEEDS" in os.environ else SEEDS[1:]
 ROUNDS = int(os.environ.get("TWINS_ROUNDS", 1))
 
 # The histories judge deadlines, so only this many run at the same time.
 SIDE_BY_SIDE = 3
 
 
-@pytest.mark.long(120)
 @pytest.mark.parametrize("seed", [
-    pytest.param(seed, marks=pytest.mark.xdist_group(f"twins{index % SIDE_BY_SIDE}"))
+    pytest.param(seed, marks=[pytest.mark.xdist_group(f"twins{index % SIDE_BY_SIDE}"),
+                              *[pytest.mark.release] * (seed in FOR_RELEASES)])
     for index, seed in enumerate(SEEDS)])
 def test_a_program_behind_forward_is_never_worse_off(seed, tmp_path, record_property):
     played = subprocess.run(
-        [sys.executable, "-m", "Program.twins", str(seed), str(ROUNDS), tmp_path], text=True,
+        [sys.executable, "-m", "Program.twins", seed, str(ROUNDS), tmp_path], text=True,
         timeout=600 * ROUNDS, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     if played.returncode != 0:
         pytest.fail(f"{played.stdout}The logs are in {tmp_path}", pytrace=False)

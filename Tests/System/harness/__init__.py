@@ -10,7 +10,7 @@ from .outage import Site
 from .programs import (
     DISCOVERY, ROOT, Process, Programs, attempt, children, faked_time, free_address, free_port,
     new_certificate, new_token, run)
-from .stand_ins import Request, Response, StandIn, backend
+from .stand_ins import Request, Response, StandIn, backend, full_at
 from .waiting import eventually
 
 __all__ = [
@@ -18,5 +18,5 @@ __all__ = [
     "Clock", "Forward", "Host", "Node", "Process", "Programs", "Refused", "Reply", "Request",
     "Resident", "Response", "Router", "Server", "Site", "StandIn", "are_one_cluster", "attempt",
     "backend", "children", "command", "enforcing", "enter", "eureka_instance", "eventually",
-    "faked_time", "free_address", "free_port", "get", "ip", "native_target", "new_bridge",
-    "new_certificate", "new_namespace", "new_token", "run", "unframed"]
+    "faked_time", "free_address", "free_port", "full_at", "get", "ip", "native_target",
+    "new_bridge", "new_certificate", "new_namespace", "new_token", "run", "unframed"]

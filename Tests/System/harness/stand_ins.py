@@ -3,10 +3,11 @@ import http.server
 import ssl
 import sys
 import threading
+import urllib.parse
 from collections.abc import Callable
 from typing import NamedTuple
 
-from .client import Client, Headers, unframed
+from .client import JSON, Client, Headers, unframed
 
 
 class Response(NamedTuple):
@@ -64,3 +65,25 @@ class StandIn(http.server.ThreadingHTTPServer):
 def backend(text: str = "", host: str = "127.0.0.1") -> StandIn:
     """An instance that gives this text to every request."""
     return StandIn(lambda _: Response(200, text), host)
+
+
+def full_at(node: Client, count: int) -> str:
+    """The address of a proxy by which the node seems out of memory at so many instances.
+
+    To fill a real node takes half a minute of an unoptimised program's time.
+    """
+    lock, held = threading.Lock(), set[str]()
+
+    def respond(request: Request) -> Response:
+        route, _, query = request.path.partition("?")
+        form = urllib.parse.parse_qs(f"{query}&{request.body}")
+        key = f"{form.get('appid')} {form.get('hostname')}"
+        with lock:
+            if route == "/discovery/cancel":
+                held.discard(key)
+            elif route == "/discovery/register" and len(held) < count:
+                held.add(key)
+            elif route == "/discovery/register":
+                return Response(200, '{"code":-503,"message":"no memory"}', {"Content-Type": JSON})
+        return request.pass_on(node)
+    return StandIn(respond).address

@@ -10,7 +10,7 @@ Result = TypeVar("Result")
 
 def eventually(condition: Callable[[], Result], seconds: float = 10) -> Result:
     """The first true result. A request that fails or is refused counts as false."""
-    end = time.monotonic() + seconds
+    begin = time.monotonic()
     while True:
         try:
             if result := condition():
@@ -18,5 +18,7 @@ def eventually(condition: Callable[[], Result], seconds: float = 10) -> Result:
             failure = repr(result)
         except (OSError, Refused) as error:
             failure = str(error)
-        assert time.monotonic() < end, f"not within {seconds} s: {failure}"
-        time.sleep(0.05)
+        spent = time.monotonic() - begin
+        assert spent < seconds, f"not within {seconds} s: {failure}"
+        # A long wait asks less often, which leaves the processor to other tests.
+        time.sleep(min(0.03 + spent / 10, 0.3))
