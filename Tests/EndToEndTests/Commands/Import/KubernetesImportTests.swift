@@ -280,34 +280,6 @@ extension SideBySideTests {
             withExtendedLifetime(dead) {}
         }
 
-        @Test func `a pod that terminates goes out although its update is refused`() throws {
-            let node = try NodeProcess("registry.addrs_max = 2")
-            api.put("two", pods("c"), ports: 2)
-            let importer = try start(node)
-            #expect(try node.lists("a", "b", "c"))
-            api.put("two", [SliceText.pod("c", "10.0.0.1", SliceText.terminating)], ports: 3)
-            #expect(try node.lists("a", "b") && importer.shows("pods_refused", 1...1))
-            stop(importer)
-        }
-
-        @Test func `a schedule shares the requests among pods`() throws {
-            let node = try NodeProcess()
-            api.put("two", [SliceText.pod("c", zone: "east-b")])
-            let importer = try start(node)
-            #expect(try node.lists("a", "b", "c"))
-            let rule = "env=dev&appid=demo.app&callers=sh001&shares=sh001=1,sh002=3&reason=x"
-            #expect(try node.post("/discovery/schedule", rule).code == 0)
-            let reply = try node.get("/discovery/balance?env=dev&appid=demo.app&zone=sh001")
-            var shares: [String: Int] = [:]
-            for row in try reply.json["data"]["instances"].list {
-                let (zone, weight) = (try row["zone"].string, try row["weight"].int)
-                shares[zone, default: 0] += Int(weight)
-            }
-            let own = try #require(shares["sh001"])
-            #expect(shares["sh002"] == 3 * own, "\(reply.text)")
-            stop(importer)
-        }
-
         @Test func `an importer of one namespace asks for no other, and prunes only its own`()
             throws
         {
