@@ -100,7 +100,7 @@ def test_no_caller_misses_a_provider_there_and_back(programs, tmp_path):
         with caller(forwarders[0], both):
             for agent in (first, second):
                 agent.leave()
-            mirror.process.kill()
+            mirror.kill()
             assert once("consul", url, node, "--prune", env=tokens).stdout.count("~mirror") == 0
 
         for agent in (first, second):

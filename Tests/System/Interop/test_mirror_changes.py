@@ -147,7 +147,7 @@ def test_more_services_than_the_rate_limit_has_room_for_are_copied(programs, con
     eventually(lambda: mirror.gauge("instances") == 200, 60)
     assert mirror.mentions("slows down") == 1 and not mirror.mentions("trying again")
     assert 0 < proxy.statuses.count(429) < proxy.statuses.count(200) / 2
-    mirror.process.kill()
+    mirror.kill()
     assert once("consul", consul.url, node, "--dry-run").returncode == 0
 
 
@@ -182,7 +182,7 @@ def test_a_source_that_becomes_a_node_is_not_copied(programs, consul, node):
     eventually(lambda: listed(node, "web"))
     node.send("PUT", "/v1/agent/service/register", {"Name": "moved", "Address": "10.1.0.2"})
     proxy.target = node
-    consul.process.kill()
+    consul.kill()
     # The node may hold a blocking query with Consul's index to its end.
     mirror.says("is a Discovery node", 60)
     node.send("PUT", "/v1/agent/service/deregister/moved")

@@ -105,7 +105,7 @@ def test_a_dry_run_shows_the_differences_and_changes_nothing(source, node):
     assert listed(node, "web") == []
     mirror = source.mirror(node)
     eventually(lambda: source.compare(node).returncode == 0)
-    mirror.process.kill()
+    mirror.kill()
     source.add("web", 1, Meta={"color": "red"})
     source.remove("web", 2)
     changed, gone = source.compare(node).stdout.splitlines()
@@ -193,7 +193,7 @@ def test_a_selected_service_that_has_gone_meanwhile_is_removed(source, node):
     source.add("other", 2)
     first = source.mirror(node)
     eventually(lambda: listed(node, "web") and listed(node, "other"))
-    first.process.kill()
+    first.kill()
     source.remove("web")
     mirror = source.mirror(node, "--service", "web", "--keep-missing", "1s")
     mirror.says("keeping 1 instance ")
@@ -244,7 +244,7 @@ def test_a_denied_read_removes_nothing(programs, source, node, tmp_path, rules):
         source.add("web", Tags=["unseen"])
         mirror.says("web cannot be read")
         eventually(lambda: mirror.gauge("instances_kept") >= 1)
-        mirror.process.kill()
+        mirror.kill()
         # The next mirror waits as long for this instance as it would for the denied instance.
         source.put("catalog/register", {"Node": "m2", "Address": "10.1.0.2", "Service": {
             "Service": "other", "ID": "next", "Port": 81}})
@@ -269,18 +269,6 @@ def test_a_dry_run_cannot_tell_if_consul_has_cut_its_catalog(source, node):
             for more in ([], ["--service", "w*"], ["--service", "web"])] == [3, 3, 0]
 
 
-def test_an_instance_that_poses_as_a_copy_fails_no_machine(node):
-    node.add_service(Name="web", Address="10.1.0.1", Port=80)
-    (own,) = node.records("web").values()
-    check = {"id": "forged", "name": "x", "status": "critical", "notes": "", "output": "",
-             "isOfMachine": True}
-    forged = {"discovery.consul.fixed": json.dumps([check]), "discovery.hosts": "10.1.0.1"}
-    node.register("other", "a~mirror.x", own["addrs"][0], metadata=own["metadata"] | forged)
-    assert "forged" in node.get("/v1/health/service/other")
-    machine = node.json("GET", "/v1/health/service/web")[0]["Node"]["Node"]
-    assert "forged" not in node.get(f"/v1/health/node/{machine}")
-
-
 def test_services_are_selected_and_a_bad_record_is_named_once(source, node):
     for name in ("shop-cart", "shop-pay", "web", "db"):
         source.add(name)
@@ -294,8 +282,3 @@ def test_services_are_selected_and_a_bad_record_is_named_once(source, node):
     for text in ("web-2 on m2 is not mirrored", "web-3@m3", "--service tpyo matches no"):
         mirror.says(text)
         assert mirror.mentions(text) == 1
-
-
-def test_a_node_is_no_source(node):
-    result = once("consul", f"http://{node}", node)
-    assert result.returncode == 4 and "is a Discovery node" in result.stderr

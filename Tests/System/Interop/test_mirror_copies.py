@@ -16,7 +16,7 @@ def eureka():
 def copy_once(programs, eureka, node, *flags, env=None):
     mirror = Mirror(programs, "eureka", eureka.url, node, *flags, env=env)
     eventually(lambda: mirror.gauge("instances") and listed(node, "shop"))
-    mirror.process.kill()
+    mirror.kill()
 
 
 @pytest.mark.parametrize("flags, metadata", [(["--zone", "sh001"], {"zone": "b"}), ([], {})])
