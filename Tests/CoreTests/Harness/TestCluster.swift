@@ -151,7 +151,7 @@ final class TestCluster {
             settle()
             var next = end
             for address in running {
-                if let due = nodes[address]?.node.nextDeadline { next = min(next, due) }
+                if let due = nodes[address]?.nextDeadline { next = min(next, due) }
             }
             for pending in unanswered + underWay { next = min(next, pending.due) }
             move(to: max(next, now.monotonic))
@@ -167,7 +167,7 @@ final class TestCluster {
             }
             var isDue = !late.isEmpty
             for address in running {
-                guard let node = nodes[address], let due = node.node.nextDeadline,
+                guard let node = nodes[address], let due = node.nextDeadline,
                     due <= now.monotonic
                 else { continue }
                 isDue = true

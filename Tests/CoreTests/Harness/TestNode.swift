@@ -3,7 +3,9 @@ import TestSupport
 
 /// A node with its own clock, driven one input at a time. Checks its invariants as it goes.
 final class TestNode {
-    var node: Node
+    var node: Node { didSet { knownDeadline = nil } }
+    /// A cluster asks each node for its deadline at every turn, which is slow without optimisation.
+    private var knownDeadline: Instant??
     var now: Moment
     private var steps = 0
     private(set) var notes: [Note] = []
@@ -37,6 +39,13 @@ final class TestNode {
         change(&settings)
         self.now = now
         node = Node(settings: settings, id: NodeID(id), seed: 41 + id, now: now)
+    }
+
+    var nextDeadline: Instant? {
+        if let knownDeadline { return knownDeadline }
+        let deadline = node.nextDeadline
+        knownDeadline = .some(deadline)
+        return deadline
     }
 
     var targets: [String] { node.targets }
