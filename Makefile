@@ -13,23 +13,27 @@ try: try-build
 	@mkdir -p .build/bin && ln -sf ../trial/debug/discovery .build/bin/discovery
 	exec .build/bin/discovery serve --store .build/store
 
-# Run five nodes in two zones on this machine, until Ctrl-C.
-cluster: trial
-	@mkdir -p .build/bin && ln -sf ../trial/release/discovery .build/bin/discovery
-	exec config/cluster/run.sh $(TRIAL)/release/discovery
-
 # Run the unit tests, a few simulated clusters, and real processes for the main paths.
 test: deps
-	@[ -e $(TRIAL)/debug/discoveryPackageTests.xctest ] || \
+	@[ -e $(SCRATCH)/debug/discoveryPackageTests.xctest ] || \
 	    echo "On two cores the first run takes 5 to 15 minutes."
-	@$(QUIETLY) Building "$(BUILD_QUICK) --build-tests" $(call passes,$(TEST_QUICK))
-	@echo "'make test-all' adds the other end-to-end tests, the examples,"
-	@echo "hundreds of simulated clusters, the slowest unit tests, and all randomised rounds."
+	@$(QUIETLY) $(call building,$(QUICK_TESTS)) $(call passes,$(call testing,$(QUICK_TESTS)))
 
 # Build one test target, and run a suite or a test of it, such as NAME=CoreTests.PollTests.
 test-only: deps
 	$(CHECK_NAME)
-	@$(QUIETLY) Building "$(BUILD_ONLY)" $(ONLY) "$(TEST_ONLY) --filter \"\$$FILTER\""
+	@$(QUIETLY) $(call building,$(ONLY)) $(ONLY) "$(call testing,$(ONLY)) --filter \"\$$FILTER\""
+
+# Format the sources.
+format:
+	$(SWIFT) format --in-place --recursive $(SWIFT_SOURCES)
+
+## Also useful
+
+# Run five nodes in two zones on this machine, until Ctrl-C.
+cluster: trial
+	@mkdir -p .build/bin && ln -sf ../trial/release/discovery .build/bin/discovery
+	exec config/cluster/run.sh $(TRIAL)/release/discovery
 
 # Run the linters and the type checker.
 lint: deps lint-tools
@@ -41,10 +45,6 @@ lint: deps lint-tools
 	@NODE_PATH=/usr/share/nodejs eslint --no-eslintrc -c Tests/Scripts/eslint.json -f unix \
 	    $(call scripts,js)
 	$(SWIFT) format lint --strict --recursive $(SWIFT_SOURCES)
-
-# Format the sources.
-format:
-	$(SWIFT) format --in-place --recursive $(SWIFT_SOURCES)
 
 # List the targets.
 help:
@@ -68,12 +68,10 @@ TRIAL := .build/trial
 SWIFT ?= swift
 # Without the library's trait, SwiftPM fetches no package.
 TRAITS := --disable-default-traits
-BUILD_RELEASE = $(SWIFT) build -c release $(TRAITS)
-# SwiftPM's command $(1) for the targets $(2) of Package.swift, with the further flags $(3).
-# SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
-swiftpm = DISCOVERY_TARGETS=$(2) SWIFT_DETERMINISTIC_HASHING=1 \
-    $(SWIFT) $(1) $(TRAITS) $(WARNINGS) $(3)
-IN_TRIAL = --scratch-path $(TRIAL)
+# SwiftPM's command $(1). The flags and paths here are those of the native build system, which is
+# not the default from Swift 6.4 on.
+swiftpm = $(SWIFT) $(1) --build-system native
+BUILD_RELEASE = $(call swiftpm,build) -c release $(TRAITS)
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 APT_INSTALL := config/deps.sh
 SWIFT_SOURCES := Package.swift Sources Tests bench
@@ -83,7 +81,7 @@ UNLINTED := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/
 scripts = $(filter-out $(UNLINTED), \
     $(shell find Sources Tests bench config docs -name '.build*' -prune -o -name '*.$(1)' -print))
 # With FROM_TESTS=1, `make install-check` takes the program of `make test-all` and saves a build.
-INSTALLED = $(if $(FROM_TESTS),.build-all/debug,.build/release)
+INSTALLED = $(if $(FROM_TESTS),$(SCRATCH)/debug,.build/release)
 
 # Install the libraries and tools that are missing. Swift itself has to be there.
 deps:
@@ -97,13 +95,13 @@ build: deps
 trial: deps
 	@[ -e $(TRIAL)/release/discovery ] || \
 	    echo "On two cores the first build takes 4 to 12 minutes. 'make try' is quicker."
-	$(call swiftpm,build,quick,$(IN_TRIAL)) -c release --product discovery \
+	$(BUILD_RELEASE) --scratch-path $(TRIAL) --product discovery $(WARNINGS) \
 	    --static-swift-stdlib -Xswiftc -use-ld=lld -debug-info-format none
 
 # Build the unoptimised node of `make try`.
 try-build: deps
 	@[ -e $(TRIAL)/debug/discovery ] || echo "On two cores the first build takes 1 to 4 minutes."
-	$(BUILD_QUICK) --product discovery
+	$(BUILD_PROGRAM)
 
 # Install program, man page and shell completions under PREFIX (default /usr/local).
 install: $(if $(FROM_TESTS),deps,build)

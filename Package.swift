@@ -51,19 +51,19 @@ let program: [Target] = [
         exclude: ["openapi.json"]),
 
     // docs/internals/architecture.md describes these modules.
-    module("Model", exclude: ["Balancing/README.md"]),
-    module("Text", uses: ["DiscoveryModel"]),
+    module("Model", exclude: ["Balancing/README.md"], settings: .simulated),
+    module("Text", uses: ["DiscoveryModel"], settings: .simulated),
     module(
         "Core", uses: ["DiscoveryModel"],
         exclude: [
             "README.md", "Cluster/README.md", "Events/README.md",
             "Health/README.md", "Leases/README.md", "Node/README.md", "Persistence/README.md",
             "Registry/README.md", "State/README.md", "Traffic/README.md", "Watch/README.md",
-        ]),
+        ], settings: .simulated),
     module("BilibiliNodes", uses: ["DiscoveryCore"]),
     module(
         "Wire", uses: ["DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryText"],
-        exclude: ["NodeFormats/FORMAT.md", "NodeFormats/README.md"]),
+        exclude: ["NodeFormats/FORMAT.md", "NodeFormats/README.md"], settings: .simulated),
     module("Filter"),
     module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
     module("Store", uses: ["CDiscoverySQLite", "DiscoveryCore", "DiscoveryWire"]),
@@ -134,11 +134,25 @@ let testSupport: [Target] = [
             "DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryWire", "CDiscoveryZlib",
         ],
         path: "Tests/Simulation/Simulator", exclude: ["README.md", "FAULTS.md"],
-        swiftSettings: .strict),
+        swiftSettings: .simulated),
+    .executableTarget(
+        name: "simulate", dependencies: ["Simulator", "DiscoveryCommandLine"],
+        path: "Tests/Simulation/Simulate", swiftSettings: .strict),
+    // A node with one more protocol: the example of docs/internals/protocols.md.
+    .executableTarget(
+        name: "example-node", dependencies: ["DiscoveryServer", "DiscoveryCommandLine"],
+        path: "Tests/Examples/Protocol", swiftSettings: .strict),
+    // The programs of docs/guides/swift.md, compiled as a user would. Without a use of NIOSSL in
+    // every choice of targets, SwiftPM would fetch its package even when the trait is off.
+    .executableTarget(
+        name: "client-example",
+        dependencies: ["DiscoveryClient", .logging, .serviceLifecycle, .nioSSL],
+        path: "Tests/Examples/Client"),
 ]
 
-let quickTests: [Target] = [
-    test("CoreTests", of: ["DiscoveryCore"]),
+/// What a plain `swift test` runs.
+let unitTests: [Target] = [
+    test("CoreTests", of: ["DiscoveryCore"], exclude: words(of: "DISCOVERY_OTHER_SUITES") ?? []),
     test("BilibiliNodesTests", of: ["DiscoveryBilibiliNodes"]),
     test("WireTests", of: ["DiscoveryWire", "Simulator"]),
     test("FilterTests", of: ["DiscoveryFilter"]),
@@ -147,102 +161,66 @@ let quickTests: [Target] = [
     test("CommandTests", of: ["Discovery"]),
     test("ClientTests", of: ["DiscoveryClient", "DiscoveryTesting"]),
     test("SimulationTests", in: "Tests/Simulation", of: ["Simulator"]),
-    test("SmokeTests", of: ["Discovery", "ProcessSupport"]),
     test("TidyTests", of: []),
 ]
 
-/// The programs of docs/guides/swift.md, compiled as a user would.
-let example: Target = .executableTarget(
-    name: "client-example", dependencies: ["DiscoveryClient", .logging, .serviceLifecycle],
-    path: "Tests/Examples/Client")
-
-let slowTests: [Target] = [
+/// Targets that are built only on request. `swift test` runs all tests at once, and real nodes
+/// would then miss their deadlines.
+let onRequest: [Target] = [
+    test("SmokeTests", of: ["Discovery", "ProcessSupport"]),
     test("EndToEndTests", of: ["Discovery", "example-node", "ProcessSupport"]),
     test(
         "ClientIntegrationTests",
         of: ["Discovery", "DiscoveryClient", "client-example", "ProcessSupport", .nioSSL]),
+    // libFuzzer brings the `main` of this program, so only Tests/Scripts/fuzz.sh can build it.
+    .executableTarget(
+        name: "fuzz-files", dependencies: ["DiscoveryServer"], path: "Tests/Fuzz",
+        linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])]),
 ]
 
-let tools: [Target] = [
-    .executableTarget(
-        name: "simulate", dependencies: ["Simulator", "DiscoveryCommandLine"],
-        path: "Tests/Simulation/Simulate", swiftSettings: .strict),
-    // A node with one more protocol: the example of docs/internals/protocols.md.
-    .executableTarget(
-        name: "example-node", dependencies: ["DiscoveryServer", "DiscoveryCommandLine"],
-        path: "Tests/Examples/Protocol", swiftSettings: .strict),
-]
-
-/// libFuzzer brings the `main` of this program, so only Tests/Scripts/fuzz.sh can build it.
-let fuzzer: Target = .executableTarget(
-    name: "fuzz-files", dependencies: ["DiscoveryServer"], path: "Tests/Fuzz",
-    linkerSettings: [.unsafeFlags(["-Xlinker", "--defsym=fuzz_files_main=main"])])
-
-// MARK: The choice of targets
-
-// SwiftPM compiles every test, whatever is asked for. So the Makefile names the targets in
-// DISCOVERY_TARGETS, and the package has only those, the products, and what they depend on.
-let everything: [Target] = Array(
-    [program, protocols, libraries, testSupport, quickTests, slowTests, tools, [example]].joined())
-let chosen: [Target]
-switch Context.environment["DISCOVERY_TARGETS"] ?? "" {
-case "":
-    // SmokeTests is left out, because `swift test` runs all tests at once. Nodes would miss their
-    // deadlines, and each new process would keep the closed sockets of HTTPTests open for a moment.
-    chosen = [example] + quickTests.filter { $0.name != "SmokeTests" }
-case "quick":
-    chosen = quickTests
-case "all":
-    chosen = everything
-    // Unoptimised simulations would take most of the time of all tests. Assertions stay on.
-    let simulated = ["Model", "Text", "Core", "Wire"].map { "Discovery\($0)" } + ["Simulator"]
-    for target in everything where simulated.contains(target.name) {
-        target.swiftSettings?.append(
-            .unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug)))
-    }
-case let choice:
-    // The first word names a target, and further words name files to leave out of it.
-    let words = choice.split(separator: " ").map(String.init)
-    guard let target = (everything + [fuzzer]).first(where: { $0.name == words.first }) else {
-        fatalError("DISCOVERY_TARGETS is \(choice); it must be quick, all, or a target's name")
-    }
-    target.exclude += words.dropFirst()
-    chosen = [target]
+// SwiftPM compiles every test target, even to run one test. So Tests/tests.mk names the wanted
+// targets in DISCOVERY_TARGETS, and Core's unwanted files in DISCOVERY_OTHER_SUITES.
+let requested: [Target]? = words(of: "DISCOVERY_TARGETS").map { names in
+    (unitTests + onRequest).filter { names.contains($0.name) }
 }
 
-var needed: Set<String> = []
-for target in program + libraries + chosen { target.collectNames(in: &needed, among: everything) }
-
-var packages: [(path: String, from: Version)] = [
-    ("apple/swift-log", "1.16.2"),
-    ("apple/swift-nio", "2.101.2"),
-    ("swift-server/async-http-client", "1.37.0"),
-    ("swift-server/swift-service-lifecycle", "2.13.0"),
-]
-// Only these tests use NIOSSL, and SwiftPM would fetch an unused package even without the trait.
-if needed.contains("ClientIntegrationTests") { packages.append(("apple/swift-nio-ssl", "2.36.0")) }
+// MARK: The package
 
 let package = Package(
     name: "discovery",
     // The library; the server runs on Linux.
     platforms: [.macOS(.v26)],
-    products: [.executable(name: "discovery", targets: ["Discovery"])]
-        + libraries.map { .library(name: $0.name, targets: [$0.name]) },
+    products: [
+        .executable(name: "discovery", targets: ["Discovery"]),
+        .library(name: "DiscoveryClient", targets: ["DiscoveryClient"]),
+        .library(name: "DiscoveryTesting", targets: ["DiscoveryTesting"]),
+    ],
     traits: [
         .trait(name: "Integrations", description: "AsyncHTTPClient, swift-log, ServiceLifecycle"),
+        .trait(name: "OptimisedCore", description: "Faster simulations in this package's tests"),
         .default(enabledTraits: ["Integrations"]),
     ],
-    dependencies: packages.map { .package(url: "https://github.com/\($0.path)", from: $0.from) },
-    targets: (everything + [fuzzer]).filter { needed.contains($0.name) },
+    dependencies: [
+        .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
+        .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.36.0"),
+        .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
+        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
+    ],
+    targets: program + protocols + libraries + testSupport + (requested ?? unitTests),
     cxxLanguageStandard: .cxx17
 )
 
 // MARK: Building blocks
 
-func module(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = []) -> Target {
+/// SwiftPM warns of each file that is neither a source nor excluded, and has no wildcard.
+func module(
+    _ folder: String, uses: [Target.Dependency] = [], exclude: [String] = [],
+    settings: [SwiftSetting] = .strict
+) -> Target {
     .target(
         name: "Discovery\(folder)", dependencies: uses, path: "Sources/Discovery/\(folder)",
-        exclude: exclude, swiftSettings: .strict)
+        exclude: exclude, swiftSettings: settings)
 }
 
 func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = []) -> Target {
@@ -253,6 +231,10 @@ func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = [
             "DiscoveryWire",
         ] + uses,
         path: "Sources/Discovery/Protocols/\(folder)", exclude: exclude, swiftSettings: .strict)
+}
+
+func words(of variable: String) -> [String]? {
+    Context.environment[variable]?.split(separator: " ").map(String.init)
 }
 
 /// Fixtures are excluded, because tests read them from the checkout.
@@ -276,6 +258,18 @@ extension [SwiftSetting] {
         // Every unsafe expression is marked `unsafe`; DiscoveryCore has none.
         .strictMemorySafety(),
     ]
+
+    /// For the modules that whole clusters run on in tests. Unoptimised, these modules would take
+    /// most of the time of all rounds. Optimising them file by file takes several times as long
+    /// as optimising them whole. Assertions stay on.
+    static let simulated: Self =
+        strict + [
+            .unsafeFlags(
+                [
+                    "-O", "-assert-config", "Debug", "-whole-module-optimization",
+                    "-disable-batch-mode", "-num-threads", "2",
+                ], .when(traits: ["OptimisedCore"]))
+        ]
 }
 
 extension Target.Dependency {
@@ -288,15 +282,5 @@ extension Target.Dependency {
 
     static func integration(_ name: String, of package: String) -> Self {
         product(name: name, package: package, condition: .when(traits: ["Integrations"]))
-    }
-}
-
-extension Target {
-    /// Adds the names of this target, and of all targets that it depends on.
-    func collectNames(in names: inout Set<String>, among targets: [Target]) {
-        guard names.insert(name).inserted else { return }
-        for case .byNameItem(let name, _) in dependencies {
-            targets.first { $0.name == name }?.collectNames(in: &names, among: targets)
-        }
     }
 }

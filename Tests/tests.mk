@@ -19,15 +19,27 @@ INTEROP ?=
 # SwiftPM 6.3 fails to build tests with --disable-index-store, so the index is only kept small.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
-# The targets of `make test`, and those of `make test-all`.
-BUILD_QUICK = $(call swiftpm,build,quick,$(TEST_FLAGS) $(IN_TRIAL))
-TEST_QUICK = $(call swiftpm,test,quick,$(TEST_FLAGS) $(IN_TRIAL)) --skip-build
-all = $(call swiftpm,$(1),all,$(TEST_FLAGS) --scratch-path .build-all)
-BUILD_ALL = $(call all,build)
-TEST_ALL = $(call all,test) --skip-build
-# The program of the system tests. `BUILD_PROGRAM=` takes the one that `make test-all` has built.
-PROGRAM := .build-all/debug/discovery
-BUILD_PROGRAM = $(BUILD_ALL) --product discovery
+# With OPTIMISED=1, Core and the simulator are optimised. That build runs many rounds sooner, and
+# the unoptimised one follows an edit sooner.
+OPTIMISED = 1
+try-build test test-only test-fast: OPTIMISED =
+SCRATCH = $(if $(OPTIMISED),.build-all,$(TRIAL))
+# SwiftPM's command $(1) in the build of the tests, with the test targets $(2).
+# SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
+in_tests = DISCOVERY_TARGETS='$(2)' SWIFT_DETERMINISTIC_HASHING=1 $(call swiftpm,$(1)) \
+    $(TRAITS) $(if $(OPTIMISED),--traits OptimisedCore) $(WARNINGS) $(TEST_FLAGS) $(SANITIZER) \
+    --scratch-path $(SCRATCH)
+# The arguments of quietly.sh that build the test targets $(1), and the command that runs them.
+building = Building "$(call in_tests,build,$(1)) --product discoveryPackageTests"
+testing = $(call in_tests,test,$(1)) --skip-build
+
+TEST_TARGETS := $(notdir $(wildcard Tests/*Tests Tests/Simulation/*Tests))
+SLOW_TESTS := EndToEndTests ClientIntegrationTests
+QUICK_TESTS := $(filter-out $(SLOW_TESTS),$(TEST_TARGETS))
+
+# The program of the system tests. `BUILD_PROGRAM=` takes it as it is.
+PROGRAM = $(SCRATCH)/debug/discovery
+BUILD_PROGRAM = $(call in_tests,build) --product discovery
 QUIETLY := Tests/Scripts/quietly.sh
 RUN_INTEROP = DISCOVERY_PROGRAM='$(abspath $(PROGRAM))' \
     INTEROP_TOOLS='$(abspath .build-interop)' Tests/System/Interop/run.sh
@@ -35,16 +47,17 @@ RUN_INTEROP = DISCOVERY_PROGRAM='$(abspath $(PROGRAM))' \
 # The test target of NAME, and its suite.
 ONLY = $(firstword $(subst ., ,$(NAME)))
 SUITE = $(word 2,$(subst /, ,$(subst ., ,$(NAME))))
-TEST_TARGETS := $(notdir $(wildcard Tests/*Tests Tests/Simulation/*Tests))
 CHECK_NAME = $(if $(filter $(ONLY),$(TEST_TARGETS)),,$(error NAME must begin with a test target, \
     as in NAME=CoreTests.PollTests. There are $(TEST_TARGETS)))
-# An edit of Core recompiles all its tests, so the files of the other suites are left out.
+# A new declaration in Core recompiles all its tests, so the files of the other suites are left out.
 CORE_SUITES = $(patsubst Tests/CoreTests/%,%,$(wildcard Tests/CoreTests/*/*Tests.swift))
 OTHER_SUITES = $(if $(and $(filter CoreTests,$(ONLY)),$(filter %/$(SUITE).swift,$(CORE_SUITES))), \
     $(filter-out %/$(SUITE).swift,$(CORE_SUITES)))
-only = $(call swiftpm,$(1),'$(ONLY) $(OTHER_SUITES)',$(TEST_FLAGS) $(IN_TRIAL))
-BUILD_ONLY = $(call only,build) --product discoveryPackageTests
-TEST_ONLY = $(call only,test) --skip-build
+test-only: export DISCOVERY_OTHER_SUITES = $(OTHER_SUITES)
+# In the folder of `make test`, the files that are left out would later be compiled anew.
+ifneq ($(strip $(OTHER_SUITES)),)
+test-only: SCRATCH = .build/suite
+endif
 test-only: export FILTER = $(patsubst $(ONLY).%,%,$(NAME))
 
 # These tell "at once" from "late", so they run apart from the others.
@@ -61,27 +74,29 @@ passes = "Unit tests and simulations" "$(WIDTH)=$${$(WIDTH):-8} \
 
 test-fast test-only: export $(WIDTH) ?= 8
 test-all asan tsan fuzz: export ALL_ROUNDS = 1
+test-all asan tsan: export ALL_SETTINGS = 1
 
 ## Further tests
 
 # Run the part of `make test` that needs neither sockets nor whole clusters.
 test-fast: deps
-	@$(QUIETLY) Building "$(BUILD_QUICK) --build-tests" \
-	    "Unit tests" "$(TEST_QUICK) \
+	@$(QUIETLY) $(call building,$(QUICK_TESTS)) "Unit tests" "$(call testing,$(QUICK_TESTS)) \
 	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^SimulationTests\.'"
 
-# Build the examples, and run all Swift tests with all their rounds.
+# Run the Swift tests that `make test` leaves out: the whole program, over real sockets.
+test-slow: deps
+	@$(QUIETLY) $(call building,$(SLOW_TESTS)) $(call passes,$(call testing,$(SLOW_TESTS)))
+
+# Run all Swift tests with all their rounds, and repeat the protocols' tests behind `forward`.
 test-all: deps
 	@[ -e $(PROGRAM) ] || echo "On two cores the first run takes 15 to 35 minutes."
-	@$(QUIETLY) Building "$(BUILD_ALL) --build-tests" \
-	    $(call passes,$(TEST_ALL))
+	@$(QUIETLY) $(call building,$(TEST_TARGETS)) $(call passes,$(call testing,$(TEST_TARGETS)))
 
-# Upgrade real clusters from RELEASED and go back, under load. Needs root.
-test-upgrade: deps .build-interop/installed
-	$(BUILD_ALL) --build-tests
+# Upgrade real clusters from RELEASED and go back, under load.
+test-upgrade: deps
 	@program=$$($(LAST_RELEASED)) && export DISCOVERY_RELEASED=$$program && \
-	    $(QUIETLY) "From $$program" "$(TEST_ALL) --filter RollingUpgradeTests" && \
-	    $(RUN_INTEROP) upgrade_checklist.py
+	    $(QUIETLY) $(call building,EndToEndTests) \
+	    "From $$program" "$(call testing,EndToEndTests) --filter RollingUpgradeTests"
 
 # Run nodes with foreign programs, in network namespaces. Needs root.
 test-interop: deps .build-interop/installed
@@ -105,12 +120,14 @@ test-example: deps
 	$(BUILD_PROGRAM)
 	SWIFT='$(SWIFT)' Tests/System/library.sh '$(abspath $(PROGRAM))'
 
-test-integrations: TRAITS :=
+test-integrations: TRAITS =
+test-integrations: OPTIMISED =
+test-integrations: SCRATCH = .build-integrations
 # Test the Swift library with its packages, and the Hummingbird example. Needs the internet.
 test-integrations: deps
-	@$(QUIETLY) Building "$(BUILD_ALL) --build-tests" \
-	    "The library" "$(WIDTH)=8 $(TEST_ALL) --filter '^Client.*Tests\.'"
-	$(call swiftpm,test,,$(TEST_FLAGS)) --package-path Tests/Examples/Web --scratch-path .build-all
+	@$(QUIETLY) $(call building,ClientTests ClientIntegrationTests) \
+	    "The library" "$(WIDTH)=8 $(call testing,ClientTests ClientIntegrationTests)"
+	$(call in_tests,test) --package-path Tests/Examples/Web
 
 # Test the manifest and the scripts of the build.
 test-build: deps
@@ -129,7 +146,7 @@ ci:
 
 # Run SEEDS whole clusters in one thread each, from seed FROM on.
 simulate: deps
-	DISCOVERY_TARGETS=all $(BUILD_RELEASE) --product simulate $(BUILD_FLAGS)
+	$(BUILD_RELEASE) --product simulate $(BUILD_FLAGS)
 	.build/release/simulate --from $(FROM) --seeds $(SEEDS)
 
 # Break the core on purpose in many ways, and see that the simulator finds each.
@@ -143,40 +160,42 @@ fuzz: deps
 	seed=$(FUZZ_SEED); FUZZ_SECONDS=$(FUZZ_SECONDS) \
 	    CONFIG_FUZZ_SEED=$$seed WIRE_FUZZ_SEED=$$seed HTTP_FUZZ_SEED=$$seed \
 	    FOREIGN_FUZZ_SEED=$$seed FILTER_FUZZ_SEED=$$seed \
-	    $(call all,test) --filter '[Ff]uzz'
+	    $(call in_tests,test,$(TEST_TARGETS)) --filter '[Ff]uzz'
 
 # Run libFuzzer on the parsers of files, filters and replication messages for FUZZ_SECONDS.
 fuzz-files: deps
 	SWIFT=$(SWIFT) Tests/Scripts/fuzz.sh $(FUZZ_SECONDS)
 
 # A sanitizer's report needs line numbers, and no other debug information.
-SANITIZED_FLAGS = $(if $(TEST_FLAGS),$(TEST_FLAGS) \
-    -Xswiftc -gline-tables-only -Xcc -gline-tables-only)
-asan = $(call swiftpm,$(1),all,$(SANITIZED_FLAGS) --sanitize=address --scratch-path .build-asan)
-tsan = $(call swiftpm,$(1),all,$(SANITIZED_FLAGS) --sanitize=thread --scratch-path .build-tsan)
+LINE_NUMBERS = $(if $(TEST_FLAGS),-Xswiftc -gline-tables-only -Xcc -gline-tables-only)
+asan: SANITIZER = --sanitize=address $(LINE_NUMBERS)
+asan: SCRATCH = .build-asan
+tsan: SANITIZER = --sanitize=thread $(LINE_NUMBERS)
+tsan: SCRATCH = .build-tsan
 TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 # Sanitized nodes are slow: with more tests at once, these would miss their deadlines.
 asan tsan: export $(WIDTH) = 3
 
 # Run all tests under AddressSanitizer.
 asan: deps
-	$(call asan,build) --build-tests
+	$(call in_tests,build,$(TEST_TARGETS)) --build-tests
 	@# Tests end with nodes and loops that still run, so leaks are not reported.
 	export ASAN_OPTIONS=detect_leaks=0; \
-	    $(QUIETLY) $(call passes,$(call asan,test) --skip-build)
+	    $(QUIETLY) $(call passes,$(call testing,$(TEST_TARGETS)))
 
 # Run all tests but the simulator's, which has one thread, under ThreadSanitizer.
 tsan: deps
 	rm -rf .build-tsan/reports && mkdir -p .build-tsan/reports
 	'$(TOOLCHAIN)clang' -Wall -Werror -fPIC -c Tests/Scripts/tsan-mutex.c -o .build-tsan/mutex.o
-	$(call tsan,build) --build-tests -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
+	$(call in_tests,build,$(TEST_TARGETS)) --build-tests \
+	    -Xlinker '$(CURDIR)/.build-tsan/mutex.o'
 	@# Reports go to files, because a node that a test kills has no exit code to show them.
 	@# The sanitizer's own record of calls overflows in the test of a key with 100,000 levels.
 	@# Its node is too slow to fill the memory with polls for unknown apps before these polls end.
 	@# It maps a file that a limit on the size of files cuts, and it blocks signals in a handler.
 	export TSAN_OPTIONS="log_path='$(CURDIR)/.build-tsan/reports/process' \
 	    external_symbolizer_path='$(TOOLCHAIN)llvm-symbolizer'"; \
-	    $(QUIETLY) $(call passes,$(call tsan,test) --skip-build \
+	    $(QUIETLY) $(call passes,$(call testing,$(TEST_TARGETS)) \
 	        --skip '^SimulationTests\.|a key of any depth|greedy polls for unknown apps' \
 	        --skip 'an audit file without room|with a backtrace of each thread'); \
 	    status=$$?; ! grep -r 'ThreadSanitizer' .build-tsan/reports && exit $$status

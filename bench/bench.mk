@@ -29,9 +29,9 @@ bench-smoke: build bench-load
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
 test-bench: deps
 	$(BUILD_PROGRAM)
-	$(SWIFT) test --package-path bench --disable-xctest $(WARNINGS)
+	$(call swiftpm,test) --package-path bench --disable-xctest $(WARNINGS)
 	bench/.build/debug/bench-load smoke --server '$(abspath $(PROGRAM))'
 
 # Build the load generator.
 bench-load: deps
-	$(SWIFT) build -c release --package-path bench
+	$(call swiftpm,build) -c release --package-path bench

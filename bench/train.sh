@@ -17,11 +17,12 @@ echo "Building a node that records a profile. On two cores that takes 10 to 20 m
 # Only clang writes the variables that mark a profile as one from link time.
 "$tools/clang" -x c -c -O2 -flto -fcs-profile-generate -o "$folder/marks.o" - <<<'int marks;'
 runtime=$("$tools/clang" -print-file-name="lib/linux/libclang_rt.profile-$(uname -m).a")
-"$swift" build -c release --product discovery "$@" -Xlinker --lto-cs-profile-generate \
+"$swift" build --build-system native -c release --product discovery "$@" \
+    -Xlinker --lto-cs-profile-generate \
     -Xlinker "$folder/marks.o" -Xlinker -u__llvm_profile_runtime -Xlinker "$runtime"
 # The program must not stay where it could be taken for the finished one.
 mv .build/release/discovery "$folder/discovery"
-"$swift" build -c release --package-path bench
+"$swift" build --build-system native -c release --package-path bench
 
 echo "Training it, for about a minute."
 LLVM_PROFILE_FILE="$folder/%m.profraw" bench/.build/release/bench-load train \

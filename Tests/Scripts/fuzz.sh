@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.."
 scratch=.build-fuzz
 
 DISCOVERY_TARGETS=fuzz-files "${SWIFT:-swift}" build --scratch-path "$PWD/$scratch" \
-    --disable-default-traits --product fuzz-files \
+    --build-system native --disable-default-traits --product fuzz-files \
     --sanitize=address --sanitize=fuzzer -Xswiftc -parse-as-library
 
 mkdir -p $scratch/corpus

@@ -91,7 +91,7 @@ condense() {
         '➜ Test '*) skipped+=1 is_shown=0 ;;
         '◇ '* | '✔ '* | '➜ '* | '━ '*) is_shown=0 ;;
         '['[0-9]*/[0-9]*'] '*) progress="${line%%]*}]" ;;
-        'Building for '* | 'Build '*'complete!'*) ;;
+        'Building for '* | 'Build '*'complete!'* | 'remark: Incremental compilation '*) ;;
         *) if ((is_shown)); then printf '%s\n' "$line"; else printed+=("$line"); fi ;;
         esac
     done

@@ -18,7 +18,7 @@ if [[ $release != */* && ! -e $release ]]; then
         git archive "$release" | tar -x -C "$folder"
         # Without its trait, a release fetches no package.
         "${SWIFT:-swift}" build -c release --product discovery --package-path "$folder" \
-            --disable-default-traits >&2 ||
+            --build-system native --disable-default-traits >&2 ||
             fail "$release does not build. Give the path of its program instead."
     fi
     [ -z "$target" ] || MAKEFLAGS='' make -C "$folder" "$target" >&2

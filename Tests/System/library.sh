@@ -62,7 +62,7 @@ package.dependencies.append(.package(path: "../other"))
 package.targets[0].dependencies.append(.product(name: "Other", package: "other"))
 SWIFT
 "${SWIFT:-swift}" build --product shop --cache-path "$work/cache" -debug-info-format none \
-    >"$work/build.log" 2>&1 || fail "the example does not build"
+    --build-system native >"$work/build.log" 2>&1 || fail "the example does not build"
 [ "$(ls .build/checkouts)" = discovery ] || fail "SwiftPM has fetched another package"
 
 "$program" serve --listen 127.0.0.1:0 --admin '' --zone local --env dev 2>"$work/node.log" &

@@ -10,6 +10,8 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+TEST_TARGETS = [folder.name for parent in ["Tests", "Tests/Simulation"]
+                for folder in (ROOT / parent).glob("*Tests")]
 
 
 def run(*words, **variables):
@@ -27,8 +29,8 @@ class Targets(unittest.TestCase):
         self.help = run("make", "--silent", "help").stdout
 
     def test_the_targets_of_a_newcomer_come_first(self):
-        self.assertEqual(names_in_help(self.help.split("\n\n")[0])[:7],
-                         ["run", "try", "cluster", "test", "test-only", "lint", "format"])
+        self.assertEqual(names_in_help(self.help.split("\n\n")[0]),
+                         ["run", "try", "test", "test-only", "format"])
 
     def test_help_lists_each_target_once(self):
         database = run("make", "--dry-run", "--print-data-base", "help").stdout
@@ -127,13 +129,13 @@ class ReleaseCheck(unittest.TestCase):
 
 
 class Upgrades(unittest.TestCase):
-    """Scripts stand in for SwiftPM, for pytest and for the released program."""
+    """Scripts stand in for SwiftPM and for the released program."""
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.folder = Path(folder.name).resolve()
-        self.program = self.script("discovery", "echo discovery 1.6.0")
+        self.program = self.script("discovery", "echo discovery 2.0.0")
 
     def script(self, name, text):
         (self.folder / name).write_text(f"#!/bin/sh\n{text}\n")
@@ -143,16 +145,13 @@ class Upgrades(unittest.TestCase):
     def check(self, released):
         swift = self.script(
             "swift", 'echo "with $DISCOVERY_RELEASED"; echo "✔ Test run with 1 test passed"')
-        interop = self.script("interop", 'echo "$1 of $DISCOVERY_RELEASED"')
         return run("make", "--silent", "release-check", "PARTS=test-upgrade",
-                   "MAKE=make -o deps -o .build-interop/installed", f"SWIFT={swift}",
-                   f"RUN_INTEROP={interop}", f"RELEASED={released}")
+                   "MAKE=make -o deps", f"SWIFT={swift}", f"RELEASED={released}")
 
     def test_the_tests_get_the_program(self):
         made = self.check(self.program)
         self.assertEqual(made.returncode, 0, made.stderr)
         self.assertIn(f"with {self.program}\n", made.stdout)
-        self.assertIn(f"upgrade_checklist.py of {self.program}\n", made.stdout)
 
     def test_a_release_that_is_missing_fails_the_run(self):
         for release in ["no-commit", "no/file", self.script("other", "echo other 1.2.0")]:
@@ -164,28 +163,63 @@ class Upgrades(unittest.TestCase):
         self.assertNotEqual(self.check("").returncode, 0)
 
 
-class Manifest(unittest.TestCase):
-    def dump(self, choice):
-        with tempfile.TemporaryDirectory() as scratch:
-            return run(os.environ.get("SWIFT", "swift"), "package", "--scratch-path", scratch,
-                       "dump-package", DISCOVERY_TARGETS=choice)
+def swiftpm_calls(*words):
+    """The commands with which make would build or test."""
+    commands = run("make", "--dry-run", "--always-make", *words).stdout.replace("\\\n", "")
+    return re.findall(r"(?:DISCOVERY_TARGETS='[^']*' \S+ )?swift (?:build|test) [^\"\n]*", commands)
 
-    def load(self, choice):
-        dumped = self.dump(choice)
+
+class Builds(unittest.TestCase):
+    def test_ci_runs_each_test_target_once(self):
+        built = [name for target in ["test", "test-slow"]
+                 for name in swiftpm_calls(target)[0].split("'")[1].split()]
+        self.assertEqual(sorted(built), sorted(TEST_TARGETS))
+
+    def test_the_steps_of_ci_share_one_build(self):
+        calls = swiftpm_calls("test", "OPTIMISED=1")
+        calls += swiftpm_calls("test-slow", "chaos", "test-interop", "test-docs", "test-example")
+        flags = {re.search(r"--build-system.*--scratch-path \S+", call)[0] for call in calls}
+        self.assertEqual(len(flags), 1, flags)
+
+    def test_no_build_relies_on_the_default_build_system(self):
+        calls = swiftpm_calls("run", "test", "install", "asan", "test-bench", "bench-load")
+        for script in [*ROOT.glob("Tests/**/*.sh"), ROOT / "bench/train.sh"]:
+            text = script.read_text().replace("\\\n", "")
+            calls += re.findall(r'swift}?" (?:build|test) .*', text)
+        self.assertEqual([call for call in calls if "--build-system native" not in call], [])
+
+    def test_only_the_test_of_the_integrations_has_the_trait(self):
+        for target in ["run", "test", "test-all", "install", "package", "simulate", "asan",
+                       "test-integrations"]:
+            self.assertEqual({"--disable-default-traits" in call for call in swiftpm_calls(target)},
+                             {target != "test-integrations"}, target)
+
+    def test_warnings_stop_only_a_strict_build(self):
+        for target in ["try", "run", "test", "test-all", "install"]:
+            for strict in ["", "1"]:
+                calls = swiftpm_calls(target, f"DISCOVERY_STRICT={strict}")
+                self.assertEqual({"-warnings-as-errors" in call for call in calls}, {bool(strict)})
+
+    def test_a_typo_is_named(self):
+        self.assertIn(" CommandTests ", run("make", "test-only", "NAME=CoreTest.Poll").stderr)
+
+
+class Manifest(unittest.TestCase):
+    def load(self, **variables):
+        with tempfile.TemporaryDirectory() as scratch:
+            dumped = run(os.environ.get("SWIFT", "swift"), "package", "--scratch-path", scratch,
+                         "dump-package", **variables)
         self.assertEqual(dumped.returncode, 0, dumped.stderr)
         return json.loads(dumped.stdout)
 
-    def names(self, package, kind):
-        return {target["name"] for target in package["targets"] if target["type"] == kind}
-
-    def test_all_has_every_test_folder(self):
-        folders = {folder.name for parent in ["Tests", "Tests/Simulation"]
-                   for folder in (ROOT / parent).glob("*Tests")}
-        self.assertEqual(self.names(self.load("all"), "test"), folders)
+    def test_the_named_test_targets_come_alone(self):
+        for names in [TEST_TARGETS, ["CoreTests"]]:
+            targets = self.load(DISCOVERY_TARGETS=" ".join(names))["targets"]
+            self.assertEqual({each["name"] for each in targets if each["type"] == "test"}, {*names})
 
     def test_every_package_is_used_and_only_with_the_default_trait(self):
-        for choice in ["", "quick", "all", "CoreTests", "ClientIntegrationTests"]:
-            package = self.load(choice)
+        for choice in ["", "ClientIntegrationTests"]:
+            package = self.load(DISCOVERY_TARGETS=choice)
             declared = {entry["sourceControl"][0]["identity"] for entry in package["dependencies"]}
             uses = [entry["product"] for target in package["targets"]
                     for entry in target["dependencies"] if "product" in entry]
@@ -195,25 +229,12 @@ class Manifest(unittest.TestCase):
             traits = {trait["name"]: trait["enabledTraits"] for trait in package["traits"]}
             self.assertEqual(traits["default"], ["Integrations"])
 
-    def test_only_the_test_of_the_integrations_has_the_trait(self):
-        for target in ["run", "test", "test-all", "install", "package", "simulate", "asan",
-                       "test-integrations"]:
-            commands = run("make", "--dry-run", "--always-make", target).stdout
-            calls = re.findall(r"(?:swift build|swift test|train.sh) .*", commands)
-            self.assertEqual({"--disable-default-traits" in call for call in calls},
-                             {target != "test-integrations"}, target)
-
-    def test_quick_has_no_example(self):
-        package = self.load("quick")
-        self.assertEqual(self.names(package, "executable"), {"Discovery"})
-
-    def test_one_test_target_comes_alone(self):
-        self.assertEqual(self.names(self.load("CoreTests"), "test"), {"CoreTests"})
-
     def test_a_user_gets_a_library_without_the_server(self):
-        package = self.load("")
-        self.assertEqual(self.names(package, "executable"), {"Discovery", "client-example"})
-        self.assertNotRegex(json.dumps(package), "unsafeFlags|treatAllWarnings")
+        package = self.load()
+        self.assertNotIn("treatAllWarnings", json.dumps(package))
+        for setting in [each for target in package["targets"] for each in target["settings"]]:
+            if "unsafeFlags" in setting["kind"]:
+                self.assertEqual(setting["condition"]["traits"], ["OptimisedCore"])
         targets = {target["name"]: target for target in package["targets"]}
         used = ["DiscoveryClient"]
         for name in used:
@@ -225,21 +246,11 @@ class Manifest(unittest.TestCase):
 
     def test_every_c_target_but_libevent_has_the_name_of_the_project(self):
         names = []
-        for target in self.load("")["targets"]:
+        for target in self.load()["targets"]:
             folder = ROOT / (target.get("path") or f"Sources/{target['name']}")
             if (folder / "module.modulemap").exists() or (folder / "include").exists():
                 names.append(target["name"])
         self.assertEqual([name for name in names if "Discovery" not in name], ["CLibevent"])
-
-    def test_a_typo_is_named(self):
-        self.assertIn("DISCOVERY_TARGETS is qiuck; it must be", self.dump("qiuck").stderr)
-        self.assertIn(" CommandTests ", run("make", "test-only", "NAME=CoreTest.Poll").stderr)
-
-    def test_warnings_stop_only_a_strict_build(self):
-        for target in ["try", "run", "test", "test-all", "install"]:
-            for strict in ["", "1"]:
-                commands = run("make", "--dry-run", target, f"DISCOVERY_STRICT={strict}").stdout
-                self.assertEqual("-warnings-as-errors" in commands, bool(strict), target)
 
 
 class WithoutApt(unittest.TestCase):

@@ -1,10 +1,11 @@
 # A part of the Makefile: the package, the image, and what a release must pass.
 
 # The previous release, for upgrades and comparisons: a commit, or the path of a program.
-RELEASED ?= 12c4c190
+RELEASED ?= fbf8204d
 LAST_RELEASED = SWIFT='$(SWIFT)' Tests/Scripts/released.sh '$(RELEASED)'
 # The targets that `make release-check` runs.
-PARTS := test-upgrade package-check image-check asan tsan fuzz fuzz-files simulate mutations soak
+PARTS := test-all test-upgrade run-check package-check image-check asan tsan fuzz fuzz-files \
+    simulate mutations soak
 # What a training run has counted, and the flags with which the linker optimises by it.
 PROFILE := .build/profile/discovery.profdata
 PROFILED_FLAGS = $(BUILD_FLAGS) -Xlinker --lto-cs-profile-file=$(abspath $(PROFILE))
@@ -27,6 +28,12 @@ profiled: $(PROFILE)
 
 $(PROFILE): Package.swift $(shell find Sources -type f) | deps
 	SWIFT=$(SWIFT) bench/train.sh $@ $(TRAITS) $(BUILD_FLAGS)
+
+run-check: PROGRAM = $(TRIAL)/release/discovery
+# Follow the README's quick start with the very program of `make run`. Needs root.
+run-check: trial .build-interop/installed
+	Tests/System/glibc.sh $(PROGRAM)
+	$(RUN_INTEROP) test_quick_start.py -k run-release
 
 # Install the package in a bare Debian, and follow the production guide under systemd. Needs root.
 package-check: profiled .build-interop/installed

@@ -14,7 +14,6 @@ seeds=${SEEDS:-20000}
 jobs_max=${JOBS:-$(nproc)}
 scratch=${SCRATCH:-$root/.build-mutations}
 swift=${SWIFT:-swift}
-export DISCOVERY_TARGETS=simulate
 
 names=("$@")
 if [ ${#names[@]} = 0 ]; then
@@ -44,7 +43,7 @@ mkdir "$scratch/programs" "$scratch/caught"
 build() {
     if ! "$swift" build --product simulate -Xswiftc -O -debug-info-format none \
         --disable-index-store --package-path "$scratch/tree" --scratch-path "$scratch/build" \
-        --disable-default-traits >"$scratch/build.log" 2>&1; then
+        --build-system native --disable-default-traits >"$scratch/build.log" 2>&1; then
         cat "$scratch/build.log" >&2
         echo "$1: does not compile" >&2
         exit 2

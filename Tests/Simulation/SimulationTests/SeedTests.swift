@@ -4,7 +4,7 @@ import Testing
 
 @testable import Simulator
 
-/// Hundreds of clusters under random faults. They need the optimised build of `make test-all`.
+/// Hundreds of clusters under random faults. They need the build of `OPTIMISED=1`.
 @Suite(.slow) struct SeedTests {
     @Test(arguments: 0..<4)
     func `no seed breaks a promise`(part: UInt64) {

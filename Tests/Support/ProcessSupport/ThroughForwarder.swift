@@ -12,7 +12,7 @@ struct AlsoThroughForwarder: SuiteTrait, TestTrait, TestScoping {
         for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
     ) async throws {
         try await function()
-        guard testCase != nil, Rounds.areAll, !AlsoOverTLS.isOn else { return }
+        guard testCase != nil, Rounds.areInAllSettings, !AlsoOverTLS.isOn else { return }
         try await Self.$isOn.withValue(true) { try await function() }
     }
 }

@@ -2,7 +2,6 @@ package import Foundation
 
 /// The checkout that the tests were built from.
 package enum Repository {
-    /// `make test` compiles this file through a symbolic link.
     package static let root = URL(filePath: #filePath).resolvingSymlinksInPath()
         .deletingLastPathComponent().appending(path: "../../..").standardizedFileURL
 }
