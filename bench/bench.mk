@@ -22,7 +22,7 @@ bench-zones: last-released build
 soak: profiled bench-load
 	bench/.build/release/bench-load soak
 
-# Check in a few seconds that the server and the load generator work together.
+# Check in a few minutes that the server and the load generator work together.
 bench-smoke: build bench-load
 	bench/.build/release/bench-load smoke
 

@@ -48,9 +48,6 @@ struct BenchLoad {
         case "pulse":
             try bench.pulse()
             return 0
-        case "spin":
-            try bench.spin()
-            return 0
         case "all":
             return report(Scenario.allCases.filter { $0 != .soak }, bench)
         default:
@@ -86,7 +83,7 @@ struct BenchLoad {
 /// What can be measured; the raw value is the command.
 enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
-    case rights, greedy, fairness, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
+    case rights, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
         streams, evacuation, splits, pods, mirror, forward, visibility, paced, changes, crowd, soak
     case routes
 
@@ -136,8 +133,6 @@ extension Bench {
         case .store: return try store()
         case .rights: return try rights()
         case .tls: return try tls()
-        case .greedy: return try greedy()
-        case .fairness: return try fairness()
         }
     }
 }

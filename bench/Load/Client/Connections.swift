@@ -51,10 +51,10 @@ import Glibc
 
     var count: Int { descriptors.count }
 
-    /// Adds connections to a server. They come from 127.0.0.`source`.
-    func open(_ added: Int, port: UInt16, source: UInt8 = 1) throws {
+    /// Adds connections to a server.
+    func open(_ added: Int, port: UInt16) throws {
         for _ in 0..<added {
-            let descriptor = bench_connect(port, 1, Self.connectTimeoutMilliseconds, source)
+            let descriptor = bench_connect(port, 1, Self.connectTimeoutMilliseconds, 1)
             guard descriptor >= 0 else {
                 throw BenchError("cannot connect to port \(port): errno \(-descriptor)")
             }

@@ -17,8 +17,7 @@ struct RequestTemplate {
     private var bytes: [UInt8] = []
     private var slots: [Slot] = []
 
-    /// `body`: bytes that follow the text as they are.
-    init(_ text: String, body: [UInt8] = []) {
+    init(_ text: String) {
         let source = Array(text.utf8)
         let marker = Array("{N".utf8)
         var position = source.firstPosition(of: "{N") ?? source.count
@@ -36,7 +35,6 @@ struct RequestTemplate {
             bytes.append(contentsOf: repeatElement(UInt8(ascii: "0"), count: Self.digits))
             position = end + 1
         }
-        bytes += body
     }
 
     /// Its length on the wire.

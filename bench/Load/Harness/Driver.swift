@@ -1,17 +1,16 @@
 import BenchSupport
 import Glibc
 
-/// Another process of this program that sends requests. Ends by itself, or with this one.
+/// Another process of this program that runs `pulse`. Ends by itself, or with this one.
 struct Driver {
     private let process: pid_t
     private let log: TemporaryFile
 
-    /// `command`: what it does, `pulse` or `spin`.
-    init(_ bench: Bench, _ node: Server, _ command: String, seconds: Double) throws {
+    init(_ bench: Bench, _ node: Server, seconds: Double) throws {
         log = try TemporaryFile()
         let options = bench.options
         let words = [
-            "/proc/self/exe", command, "--port", "\(node.port)",
+            "/proc/self/exe", "pulse", "--port", "\(node.port)",
             "--instances", "\(options.instances)", "--seconds", "\(seconds)",
             "--connections", "\(max(1, options.connections / 2))", "--limit", "60",
         ]

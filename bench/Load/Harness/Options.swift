@@ -89,8 +89,6 @@ struct Options {
           forward    `forward` against nginx and --other PATH, and the cost of its lists
           rights     what it costs to enforce rights
           tls        memory of polls over TLS; renewals while all their clients reconnect
-          greedy     renewals while another client attacks the node in all known ways
-          fairness   renewals of 5,000 clients while another one asks without a pause
           all        everything, as one table
           versus     renew, fetch, polls and register against another build: --other PATH
           smoke      everything in tiny sizes; asserts answers, never speed
@@ -104,7 +102,7 @@ struct Options {
           --only TEXT         skips the comparisons and catalogs whose names lack it; repeatable
           --seconds S         of each comparison of rates (6, in versus and precision 10)
           --starts N          of its servers, which share that time (5)
-          --rounds N          of wake, cluster, queue and fairness (9)
+          --rounds N          of wake, cluster and queue (9)
           --connections N     (64)   --instances N  of renew (1000)
           --waiters N         of wake, paced, streams, crash, checks and soak (10000)
           --parked N          of park and tls (15000)

@@ -85,7 +85,7 @@ extension Bench {
         try deploy(seconds: options.seconds)
         crowd.resetFigures()
         let seconds = min(2 * options.seconds, 30)
-        let bystander = try Driver(self, node, "pulse", seconds: seconds)
+        let bystander = try Driver(self, node, seconds: seconds)
         try deploy(seconds: seconds)
         let staleness = Double(crowd.staleness.valueAtPercentile(50))
         let bytesPerSecond = Double(crowd.byteCount) / seconds
