@@ -35,9 +35,9 @@ final class NodeProcess {
         words += identity
         certificate = AlsoOverTLS.isOn ? try TestCertificate("node") : nil
         let settings = Self.withEngine(settings) + (certificate.map { "\n" + $0.settings } ?? "")
-        // A node has only the store that its test names. Release 1.6 would make a folder "none".
+        // A node has only the store that its test names.
         let namesStore = flags.contains("--store") || settings.contains(/\[store\]|store\.folder/)
-        if !namesStore, program == nil { words += ["--store", "none"] }
+        if !namesStore { words += ["--store", "none"] }
         folder = settings.isEmpty ? nil : try TemporaryFolder()
         if let folder {
             try folder.write("discovery.toml", settings)
