@@ -1,24 +1,37 @@
 import collections
 import os
+import re
 import shutil
 import tempfile
 from pathlib import Path
 
 import pytest
+from xdist.scheduler import LoadScopeScheduling
 
 from harness import Node, Programs, Site, new_bridge
 from harness.names import NameServer
 
 
-def is_timed(item):
-    """Tests that judge times are in groups, whose tests run one after the other."""
-    return item.get_closest_marker("xdist_group") is not None
+def lane(test):
+    """The tests that judge times run one at a time in each lane. Other tests have no lane."""
+    if seed := re.search(r"test_twins\.py.*\[(\d+)\]", test):
+        return f"twins {int(seed[1]) % 3}"
+    return "bench" if "test_bench.py" in test else None
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config, log):
+    """Hands out one lane or one test at a time. Debian 12's xdist has no groups under pytest 9."""
+    class Scheduler(LoadScopeScheduling):
+        def _split_scope(self, test):
+            return lane(test) or test
+    return Scheduler(config, log)
 
 
 def pytest_runtest_setup(item):
     # Only root can raise a priority again, so the timed tests are the first of their worker.
-    if not is_timed(item):
-        os.setpriority(os.PRIO_PROCESS, 0, max(10, os.getpriority(os.PRIO_PROCESS, 0)))
+    if not lane(item.nodeid):
+        os.setpriority(os.PRIO_PROCESS, 0, max(15, os.getpriority(os.PRIO_PROCESS, 0)))
     for mark in item.iter_markers("needs"):
         if not all(map(shutil.which, mark.args)):
             pytest.skip(f"needs {mark.args}")
@@ -27,7 +40,7 @@ def pytest_runtest_setup(item):
 def pytest_collection_modifyitems(items):
     """The longest tests begin early, so that the run does not end with one of them alone."""
     items.sort(key=lambda item: (
-        not is_timed(item), -sum(mark.args[0] for mark in item.iter_markers("long"))))
+        not lane(item.nodeid), -sum(mark.args[0] for mark in item.iter_markers("long"))))
 
 
 def pytest_terminal_summary(terminalreporter):

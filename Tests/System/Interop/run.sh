@@ -16,4 +16,4 @@ export PATH="$PATH:/usr/sbin:$tools/conda/bin:$PYTHONPATH/bin:$tools/debian/usr/
 [ "$(id -u)" = 0 ] || root=--map-root-user
 # Most tests wait, so there are more workers than cores. With `-n 0`, one test runs at a time.
 exec unshare ${root:+"$root"} --net /usr/bin/python3 -m pytest -p no:cacheprovider -ra \
-    --durations=3 -p xdist.plugin --dist loadgroup -n 8 "$@"
+    --durations=3 -p xdist.plugin -n 8 "$@"

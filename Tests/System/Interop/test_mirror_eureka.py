@@ -13,6 +13,7 @@ from harness import (
 from mirrors import Mirror, Reader, listed, once
 from test_recordings import FOLDER
 
+SETTINGS = "consul.enabled = true\neureka.enabled = true"
 RECORDED = {
     (each["case"], each["request"].split()[1]): (each["status"], json.dumps(each["body"]))
     for each in map(json.loads, (FOLDER / "eureka/server.jsonl").read_text().splitlines())}

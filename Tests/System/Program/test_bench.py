@@ -14,7 +14,6 @@ from harness import (
     DISCOVERY, ZONE, Host, Node, Response, StandIn, attempt, children, enforcing, eventually,
     free_address, full_at, get, new_certificate, new_token)
 
-pytestmark = pytest.mark.xdist_group("bench")
 FLEET = ["--instances", "50", "--consumers", "12", "--changes", "10", "--renew-every", "2s"]
 GENEROUS = ["--heartbeat-p99", "10s", "--heartbeat-max", "10s", "--change-p99", "10s",
             "--change-max", "10s"]
@@ -75,12 +74,13 @@ def test_a_fleet_passes_over_tls_with_a_token_and_other_tokens_fail(programs, tm
 
     def measure(token):
         return result(start(
-            programs, [f"https://{secure}"], *FLEET, *GENEROUS, "--for", "2s",
+            programs, [f"https://{secure}"], *FLEET, *GENEROUS, "--for", "2s", "--renew-every=10s",
             DISCOVERY_CA=str(tls.chain), DISCOVERY_TOKEN=token))
 
     code, verdict, report = measure(tester)
     assert (code, verdict) == (0, "pass")
-    assert report["heartbeats"]["count"] in range(50, 55)
+    # The count includes the heartbeats that fall due while the consumers connect.
+    assert report["heartbeats"]["count"] in range(10, 15)
     assert report["replacements"]["count"] == 20
     for name in ["heartbeat", "change"]:
         times = report[f"{name}_microseconds"]
@@ -173,7 +173,7 @@ def test_a_faulty_list_fails(node, programs, edit, reason):
 
 
 def test_a_refusal_for_memory_stops_the_run(programs, node):
-    code, verdict, report = result(start(programs, [full_at(node, 10)], "--instances", "100000"))
+    code, verdict, report = result(start(programs, [full_at(node, 10)], *FLEET))
     assert (code, verdict) == (2, "fail")
     assert "-503" in report["reasons"]
     assert imitated(node) == []

@@ -13,14 +13,9 @@ SEEDS = os.environ.get("TWINS_SEEDS", "5 7 18").split()
 FOR_RELEASES = [] if "TWINS_SEEDS" in os.environ else SEEDS[1:]
 ROUNDS = int(os.environ.get("TWINS_ROUNDS", 1))
 
-# The histories judge deadlines, so only this many run at the same time.
-SIDE_BY_SIDE = 3
-
 
 @pytest.mark.parametrize("seed", [
-    pytest.param(seed, marks=[pytest.mark.xdist_group(f"twins{index % SIDE_BY_SIDE}"),
-                              *[pytest.mark.release] * (seed in FOR_RELEASES)])
-    for index, seed in enumerate(SEEDS)])
+    pytest.param(seed, marks=[pytest.mark.release] * (seed in FOR_RELEASES)) for seed in SEEDS])
 def test_a_program_behind_forward_is_never_worse_off(seed, tmp_path, record_property):
     played = subprocess.run(
         [sys.executable, "-m", "Program.twins", seed, str(ROUNDS), tmp_path], text=True,
