@@ -38,7 +38,7 @@ cluster: trial
 # Run the linters and the type checker.
 lint: deps lint-tools
 	flake8 --max-line-length 100 Tests/System bench/Zones docs/generator
-	mypy --strict --cache-dir=/dev/null Tests/System/Chaos bench/Zones
+	mypy --strict --cache-dir=/dev/null Tests/System/harness Tests/System/Chaos bench/Zones
 	mypy --strict --cache-dir=/dev/null docs/generator
 	SWIFT='$(SWIFT)' Tests/Integrations/check.sh
 	shellcheck $(call scripts,sh)

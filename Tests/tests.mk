@@ -100,10 +100,15 @@ test-upgrade: deps
 	    $(QUIETLY) $(call building,EndToEndTests) \
 	    "From $$program" "$(call testing,EndToEndTests) --filter RollingUpgradeTests"
 
-# Run nodes with foreign programs, in network namespaces. Needs root.
+# Run the tests in Python, with foreign programs and in network namespaces. Needs root.
 test-interop: deps .build-interop/installed
 	$(BUILD_PROGRAM)
 	$(RUN_INTEROP) $(INTEROP)
+
+# Repeat some tests in Python with further clients and seeds. Needs root.
+test-repeats: deps .build-interop/installed
+	$(BUILD_PROGRAM)
+	$(RUN_INTEROP) -m release
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
 chaos: deps .build-interop/installed
@@ -114,7 +119,8 @@ chaos: deps .build-interop/installed
 
 .build-interop/installed: Tests/System/Interop/install.sh
 	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 libfaketime luajit \
-	    nftables nginx-light python3-dnspython python3-pip python3-pytest python3-yaml unbound
+	    nftables nginx-light python3-dnspython python3-pip python3-pytest python3-pytest-xdist \
+	    python3-yaml unbound wrk
 	Tests/System/Interop/install.sh '$(abspath .build-interop)'
 
 # Build a program with the Swift library outside the checkout, and run it against a node.

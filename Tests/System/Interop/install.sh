@@ -12,5 +12,6 @@ if command -v micromamba >/dev/null; then
     micromamba create --quiet --yes --prefix "$1/conda" --channel conda-forge \
         actionlint consul=1.7.3 coredns docker-compose etcd kubernetes-server kustomize \
         'openssl>=3.5,<4' prometheus traefik
+    micromamba create --quiet --yes --prefix "$1/openssl4" --channel conda-forge 'openssl>=4'
 fi
 touch "$1/installed"

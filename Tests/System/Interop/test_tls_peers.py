@@ -1,13 +1,15 @@
 """A node's TLS against other programs, and against other releases of OpenSSL."""
 import os
 import ssl
+import subprocess
 from pathlib import Path
 
 import pytest
 
-from harness import Node, Response, StandIn, attempt, free_address, new_certificate
+from harness import ROOT, Node, Response, StandIn, attempt, free_address, new_certificate
 
 CONDA = Path(os.environ["INTEROP_TOOLS"]) / "conda"
+HEADERS = CONDA.parent / "openssl4/include"
 
 
 @pytest.mark.parametrize("only", ["CBC", "P-521"])
@@ -31,3 +33,9 @@ def test_a_node_with_a_new_openssl_agrees_on_a_post_quantum_key(programs, tmp_pa
     Node(programs, settings, env=os.environ | {"LD_PRELOAD": libraries}).start()
     client = attempt(CONDA / "bin/openssl", "s_client", "-connect", address, input="")
     assert "group: X25519MLKEM768" in client.stdout
+
+
+@pytest.mark.skipif(not HEADERS.exists(), reason="needs the headers of OpenSSL 4")
+def test_the_shims_compile_without_a_warning_against_openssl_4():
+    shims = (ROOT / "Sources/CDiscoveryOpenSSL").glob("*.h")
+    subprocess.run(["gcc", "-fsyntax-only", "-Wall", "-Werror", "-I", HEADERS, *shims], check=True)
