@@ -75,9 +75,9 @@ BUILD_RELEASE = $(call swiftpm,build) -c release $(TRAITS)
 SUDO := $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 APT_INSTALL := config/deps.sh
 SWIFT_SOURCES := Package.swift Sources Tests bench
-# The linters cover all scripts but these.
+# The linters cover all scripts but these. A released program wrote those in Tests/Released.
 UNLINTED := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/cluster/run.sh \
-    %/site/parts.js
+    %/site/parts.js Tests/Released/%
 scripts = $(filter-out $(UNLINTED), \
     $(shell find Sources Tests bench config docs -name '.build*' -prune -o -name '*.$(1)' -print))
 # With FROM_TESTS=1, `make install-check` takes the program of `make test-all` and saves a build.
