@@ -15,7 +15,7 @@ try: try-build
 
 # Run the unit tests, a few simulated clusters, and real processes for the main paths.
 test: deps
-	@[ -e $(SCRATCH)/debug/discoveryPackageTests.xctest ] || \
+	@[ -e $(TEST_FOLDER)/debug/discoveryPackageTests.xctest ] || \
 	    echo "On two cores the first run takes 5 to 15 minutes."
 	@$(QUIETLY) $(call building,$(QUICK_TESTS)) $(call passes,$(call testing,$(QUICK_TESTS)))
 
@@ -81,7 +81,7 @@ UNLINTED := Tests/System/install.sh Tests/Simulation/Mutations/mutate.sh config/
 scripts = $(filter-out $(UNLINTED), \
     $(shell find Sources Tests bench config docs -name '.build*' -prune -o -name '*.$(1)' -print))
 # With FROM_TESTS=1, `make install-check` takes the program of `make test-all` and saves a build.
-INSTALLED = $(if $(FROM_TESTS),$(SCRATCH)/debug,.build/release)
+INSTALLED = $(if $(FROM_TESTS),$(TEST_FOLDER)/debug,.build/release)
 
 # Install the libraries and tools that are missing. Swift itself has to be there.
 deps:

@@ -24,13 +24,14 @@ TEST_FLAGS ?= --disable-xctest -debug-info-format none \
 # With OPTIMISED=1, Core and the simulator are optimised. That build runs many rounds sooner, and
 # the unoptimised one follows an edit sooner.
 OPTIMISED = 1
-try-build test test-only test-fast: OPTIMISED =
-SCRATCH = $(if $(OPTIMISED),.build-all,$(TRIAL))
+test test-only test-fast: OPTIMISED =
+try-build: override OPTIMISED =
+TEST_FOLDER = $(if $(OPTIMISED),.build-all,$(TRIAL))
 # SwiftPM's command $(1) in the build of the tests, with the test targets $(2).
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
 in_tests = DISCOVERY_TARGETS='$(2)' SWIFT_DETERMINISTIC_HASHING=1 $(call swiftpm,$(1)) \
     $(TRAITS) $(if $(OPTIMISED),--traits OptimisedCore) $(WARNINGS) $(TEST_FLAGS) $(SANITIZER) \
-    --scratch-path $(SCRATCH)
+    --scratch-path $(TEST_FOLDER)
 # The arguments of quietly.sh that build the test targets $(1), and the command that runs them.
 building = Building "$(call in_tests,build,$(1)) --product discoveryPackageTests"
 testing = $(call in_tests,test,$(1)) --skip-build
@@ -40,7 +41,7 @@ SLOW_TESTS := EndToEndTests ClientIntegrationTests
 QUICK_TESTS := $(filter-out $(SLOW_TESTS),$(TEST_TARGETS))
 
 # The program of the system tests. `BUILD_PROGRAM=` takes it as it is.
-PROGRAM = $(SCRATCH)/debug/discovery
+PROGRAM = $(TEST_FOLDER)/debug/discovery
 BUILD_PROGRAM = $(call in_tests,build) --product discovery
 QUIETLY := Tests/Scripts/quietly.sh
 RUN_INTEROP = DISCOVERY_PROGRAM='$(abspath $(PROGRAM))' \
@@ -58,7 +59,7 @@ OTHER_SUITES = $(if $(and $(filter CoreTests,$(ONLY)),$(filter %/$(SUITE).swift,
 test-only: export DISCOVERY_OTHER_SUITES = $(OTHER_SUITES)
 # In the folder of `make test`, the files that are left out would later be compiled anew.
 ifneq ($(strip $(OTHER_SUITES)),)
-test-only: SCRATCH = .build/suite
+test-only: TEST_FOLDER = .build/suite
 endif
 test-only: export FILTER = $(patsubst $(ONLY).%,%,$(NAME))
 
@@ -85,7 +86,7 @@ test-fast: deps
 	@$(QUIETLY) $(call building,$(QUICK_TESTS)) "Unit tests" "$(call testing,$(QUICK_TESTS)) \
 	    --skip '$(TIMED_TESTS)' --skip '$(WAITING_TESTS)' --skip '^SimulationTests\.'"
 
-# Run the Swift tests that `make test` leaves out: the whole program, over real sockets.
+# Run EndToEndTests and ClientIntegrationTests, which `make test` does not build.
 test-slow: deps
 	@$(QUIETLY) $(call building,$(SLOW_TESTS)) $(call passes,$(call testing,$(SLOW_TESTS)))
 
@@ -130,7 +131,7 @@ test-example: deps
 
 test-integrations: TRAITS =
 test-integrations: OPTIMISED =
-test-integrations: SCRATCH = .build-integrations
+test-integrations: TEST_FOLDER = .build-integrations
 # Test the Swift library with its packages, and the Hummingbird example. Needs the internet.
 test-integrations: deps
 	@$(QUIETLY) $(call building,ClientTests ClientIntegrationTests) \
@@ -177,9 +178,9 @@ fuzz-files: deps
 # A sanitizer's report needs line numbers, and no other debug information.
 LINE_NUMBERS = $(if $(TEST_FLAGS),-Xswiftc -gline-tables-only -Xcc -gline-tables-only)
 asan: SANITIZER = --sanitize=address $(LINE_NUMBERS)
-asan: SCRATCH = .build-asan
+asan: TEST_FOLDER = .build-asan
 tsan: SANITIZER = --sanitize=thread $(LINE_NUMBERS)
-tsan: SCRATCH = .build-tsan
+tsan: TEST_FOLDER = .build-tsan
 TOOLCHAIN = $(dir $(realpath $(shell command -v $(SWIFT))))
 # Sanitized nodes are slow: with more tests at once, these would miss their deadlines.
 asan tsan: export $(WIDTH) = 3

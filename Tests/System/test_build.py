@@ -181,6 +181,9 @@ class Builds(unittest.TestCase):
         flags = {re.search(r"--build-system.*--scratch-path \S+", call)[0] for call in calls}
         self.assertEqual(len(flags), 1, flags)
 
+    def test_try_builds_the_program_that_it_runs(self):
+        self.assertIn("--scratch-path .build/trial ", swiftpm_calls("try", "OPTIMISED=1")[0])
+
     def test_no_build_relies_on_the_default_build_system(self):
         calls = swiftpm_calls("run", "test", "install", "asan", "test-bench", "bench-load")
         for script in [*ROOT.glob("Tests/**/*.sh"), ROOT / "bench/train.sh"]:

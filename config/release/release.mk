@@ -4,8 +4,8 @@
 RELEASED ?= fbf8204d
 LAST_RELEASED = SWIFT='$(SWIFT)' Tests/Scripts/released.sh '$(RELEASED)'
 # The targets that `make release-check` runs.
-PARTS := test-all test-repeats test-upgrade run-check package-check image-check asan tsan fuzz \
-    fuzz-files simulate mutations soak
+PARTS := test test-all test-repeats test-upgrade run-check package-check image-check asan tsan \
+    fuzz fuzz-files simulate mutations soak
 # What a training run has counted, and the flags with which the linker optimises by it.
 PROFILE := .build/profile/discovery.profdata
 PROFILED_FLAGS = $(BUILD_FLAGS) -Xlinker --lto-cs-profile-file=$(abspath $(PROFILE))
