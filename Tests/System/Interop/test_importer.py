@@ -132,6 +132,7 @@ def test_pods_are_imported_and_outlast_a_restart_of_the_api_server(programs, nod
     set_ready(api, 3, False)
     token.write_text(account_token(api))
     wait_for("p1 p2 p5")
+    # The outage deregisters nothing. The pod p4 was deleted before it.
     events = node.read("why", env="prod", appid="demo.hello")["events"]
     assert {each["hostname"][:2] for each in events if each["kind"] == "cancelled"} <= {"p4"}
 

@@ -41,7 +41,8 @@ def test_a_slow_name_server_does_not_shorten_the_bootstrap(programs, dns):
     first.register("demo", "a", "http://10.0.0.1:80")
     dns.names["seed"], dns.delay = [old.address], 5
     began = time.monotonic()
-    second = start(new, "--node", "seed:7171").wait()
+    second = start(new, "--node", "seed:7171")
+    eventually(second.is_ready, seconds=20)
     assert time.monotonic() - began >= 5
     assert list(second.instances("demo")) == ["a"]
 
