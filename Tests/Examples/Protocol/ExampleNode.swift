@@ -15,11 +15,13 @@ import DiscoveryServer
     @Option var env: String?
     @Option var host: String?
     @Option var loops: Int?
+    @Option var store: String?
 
     func run() throws {
         var flags = ConfigurationFlags.none
         (flags.listen, flags.admin, flags.loops) = (listen, admin, loops)
         (flags.zone, flags.env, flags.host) = (zone, env, host)
+        flags.store = store
         try Server.run(
             file: config, flags: flags, protocols: Protocols.builtIn + [HostsProtocol.self])
     }
