@@ -95,6 +95,11 @@ test-all: deps
 	@[ -e $(PROGRAM) ] || echo "On two cores the first run takes 15 to 35 minutes."
 	@$(QUIETLY) $(call building,$(TEST_TARGETS)) $(call passes,$(call testing,$(TEST_TARGETS)))
 
+# Build all Swift tests, and run none.
+build-tests: deps
+	@echo "Building all tests"
+	@$(call in_tests,build,$(TEST_TARGETS)) --product discoveryPackageTests --quiet
+
 # Upgrade real clusters from RELEASED and go back, under load.
 test-upgrade: deps
 	@program=$$($(LAST_RELEASED)) && export DISCOVERY_RELEASED=$$program && \

@@ -27,10 +27,14 @@ bench-smoke: build bench-load
 	bench/.build/release/bench-load smoke
 
 # Run each benchmark for a moment, so that they cannot rot. Checks answers, not speed.
-test-bench: deps
+test-bench: build-bench-tests
 	$(BUILD_PROGRAM)
-	$(call swiftpm,test) --package-path bench --disable-xctest $(WARNINGS)
+	$(call swiftpm,test) --package-path bench --disable-xctest --skip-build
 	bench/.build/debug/bench-load smoke --server '$(abspath $(PROGRAM))'
+
+# Build the unoptimised load generator and its tests.
+build-bench-tests: deps
+	$(call swiftpm,build) --package-path bench --disable-xctest $(WARNINGS) --build-tests
 
 # Build the load generator.
 bench-load: deps
