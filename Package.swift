@@ -198,6 +198,7 @@ let package = Package(
     traits: [
         .trait(name: "Integrations", description: "AsyncHTTPClient, swift-log, ServiceLifecycle"),
         .trait(name: "OptimisedCore", description: "Faster simulations in this package's tests"),
+        .trait(name: "WholeCore", description: "With OptimisedCore, for this package's CI"),
         .default(enabledTraits: ["Integrations"]),
     ],
     dependencies: [
@@ -260,15 +261,14 @@ extension [SwiftSetting] {
     ]
 
     /// For the modules that whole clusters run on in tests. Unoptimised, these modules would take
-    /// most of the time of all rounds. Optimising them file by file takes several times as long
-    /// as optimising them whole. Assertions stay on.
+    /// most of the time of all rounds. Assertions stay on.
     static let simulated: Self =
         strict + [
+            .unsafeFlags(["-O", "-assert-config", "Debug"], .when(traits: ["OptimisedCore"])),
+            // A whole module suits a single build, but is compiled anew after each edit.
             .unsafeFlags(
-                [
-                    "-O", "-assert-config", "Debug", "-whole-module-optimization",
-                    "-disable-batch-mode", "-num-threads", "2",
-                ], .when(traits: ["OptimisedCore"]))
+                ["-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2"],
+                .when(traits: ["WholeCore"])),
         ]
 }
 

@@ -26,11 +26,13 @@ TEST_FLAGS ?= --disable-xctest -debug-info-format none \
 OPTIMISED = 1
 test test-only test-fast: OPTIMISED =
 try-build: override OPTIMISED =
+# CI never edits, so it sets WHOLE_CORE=1, which optimises across files.
+CORE_TRAITS = OptimisedCore$(WHOLE_CORE:1=,WholeCore)
 TEST_FOLDER = $(if $(OPTIMISED),.build-all,$(TRIAL))
 # SwiftPM's command $(1) in the build of the tests, with the test targets $(2).
 # SwiftPM 6.3 passes the traits of a package in random order, and builds it anew if that changes.
 in_tests = DISCOVERY_TARGETS='$(2)' SWIFT_DETERMINISTIC_HASHING=1 $(call swiftpm,$(1)) \
-    $(TRAITS) $(if $(OPTIMISED),--traits OptimisedCore) $(WARNINGS) $(TEST_FLAGS) $(SANITIZER) \
+    $(TRAITS) $(if $(OPTIMISED),--traits $(CORE_TRAITS)) $(WARNINGS) $(TEST_FLAGS) $(SANITIZER) \
     --scratch-path $(TEST_FOLDER)
 # The arguments of quietly.sh that build the test targets $(1), and the command that runs them.
 building = Building "$(call in_tests,build,$(1)) --product discoveryPackageTests"

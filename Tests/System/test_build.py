@@ -237,7 +237,7 @@ class Manifest(unittest.TestCase):
         self.assertNotIn("treatAllWarnings", json.dumps(package))
         for setting in [each for target in package["targets"] for each in target["settings"]]:
             if "unsafeFlags" in setting["kind"]:
-                self.assertEqual(setting["condition"]["traits"], ["OptimisedCore"])
+                self.assertIn(setting["condition"]["traits"], [["OptimisedCore"], ["WholeCore"]])
         targets = {target["name"]: target for target in package["targets"]}
         used = ["DiscoveryClient"]
         for name in used:
