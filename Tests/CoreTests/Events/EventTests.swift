@@ -165,7 +165,8 @@ struct EventTests {
         #expect(second.node.journal.events.total < 200)
     }
 
-    @Test func `a million events take no more memory than fifty thousand`() {
+    @Test(.slow)
+    func `a million events take no more memory than fifty thousand`() {
         var ring = EventRing()
         for number in 0..<1_000_000 {
             ring.append(

@@ -20,7 +20,7 @@ struct WithheldHeartbeatTests {
         }
     }
 
-    @Test(arguments: declarations, ["e1", "e2"])
+    @Test(.slow, arguments: declarations, ["e1", "e2"])
     func `the instance stays listed until its heartbeats stop`(
         _ declared: (checks: [String], lease: String), node: String
     ) {

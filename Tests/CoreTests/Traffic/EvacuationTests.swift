@@ -167,7 +167,8 @@ struct EvacuationTests {
         #expect(node.hostsInTraffic("infra.discovery").count == 2)
     }
 
-    @Test func `many instances take several steps, and one row of the store`() {
+    @Test(.slow)
+    func `many instances take several steps, and one row of the store`() {
         let node = TestNode { $0.hasStore = true }
         var batch = Batch()
         batch.inputs = [.started]
@@ -193,7 +194,8 @@ struct EvacuationTests {
         )
     }
 
-    @Test func `an app that loses its last other instance just after the end is not empty`() {
+    @Test(.slow)
+    func `an app that loses its last other instance just after the end is not empty`() {
         // In one step, because each step is followed by a walk over all apps.
         var batch = Batch()
         for number in 0..<4_000 as Range<UInt64> {

@@ -37,7 +37,8 @@ struct LargeAppRuleTests {
         return lists.union([listed.map(\.contentHash)]).count - 1
     }
 
-    @Test func `the weights of thousands of instances appear together, within the budget`() {
+    @Test(.slow)
+    func `the weights of thousands of instances appear together, within the budget`() {
         fill("1", count: 4_200)
         #expect(countChanges(by: warmUp, .warmUp(30)) == 1)
         #expect(listed.allSatisfy { $0.weight == 1_000 })
@@ -119,7 +120,7 @@ struct LargeAppRuleTests {
         #expect(listed.map(\.weight) == Array(repeating: 1_000, count: 50))
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `a very large app is never empty, and returns within the budget`(isEvacuated: Bool) {
         fill("1", count: 1, zone: "x")
         fill("2", count: 6_000, zone: "y")
@@ -139,7 +140,7 @@ struct LargeAppRuleTests {
         node.node.checkInvariants()
     }
 
-    @Test(arguments: [false, true])
+    @Test(.slow, arguments: [false, true])
     func `most replacements neither walk the app nor change other weights`(warmsUp: Bool) {
         fill("1", count: 1_500)
         fill("2", count: 1_500)
@@ -154,7 +155,8 @@ struct LargeAppRuleTests {
         #expect(abs(node.permille(of: "2") - (warmsUp ? 500 : 300)) <= 5)
     }
 
-    @Test func `an instance that comes and goes at the edge of a rounding changes no weight`() {
+    @Test(.slow)
+    func `an instance that comes and goes at the edge of a rounding changes no weight`() {
         fill("1", count: 1_005)
         fill("2", count: 1_000)
         node.steer(split, .split(["2": 50]))
@@ -180,7 +182,7 @@ struct LargeAppRuleTests {
         }
     }
 
-    @Test(arguments: 0..<12 as Range<UInt64>)
+    @Test(.slow, arguments: 0..<12 as Range<UInt64>)
     func `reviews in slices end with the result of a review from scratch`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         func pick<Item>(_ items: [Item]) -> Item { items[Int(random.next() % UInt64(items.count))] }

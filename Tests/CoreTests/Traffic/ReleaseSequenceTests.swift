@@ -5,7 +5,7 @@ import Testing
 
 /// Draws sequences of deploys, restarts, failures, drains and rules in three zones.
 struct ReleaseSequenceTests {
-    @Test(arguments: UInt64(1)...24)
+    @Test(.slow, arguments: UInt64(1)...24)
     func `previews hold, 0 percent holds, and new processes warm up`(seed: UInt64) {
         let release = Release(seed: seed)
         for _ in 0..<60 { release.step() }

@@ -114,7 +114,8 @@ struct SplitTests {
         #expect(node.fetch()?.view?.instances.allSatisfy { $0.weight == 100 } == true)
     }
 
-    @Test func `a new instance of a large app has the unit of the others at once`() {
+    @Test(.slow)
+    func `a new instance of a large app has the unit of the others at once`() {
         for zone in ["x", "y", "z"] { node.deploy("1", count: 1_400, zone: zone) }
         node.steer(.shares(from: "x"), .shares(["x": 50, "y": 25, "z": 25]))
         node.steer(subject, .split(["2": 0]))
