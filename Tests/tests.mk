@@ -17,10 +17,9 @@ INTEROP ?=
 
 # Tests are built without what only debuggers and editors need. `TEST_FLAGS=` brings that back.
 # SwiftPM 6.3 fails to build tests with --disable-index-store, so the index is only kept small.
-# Each batch of files reads its whole module again, so the batches are large.
 TEST_FLAGS ?= --disable-xctest -debug-info-format none \
     -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules \
-    -Xswiftc -driver-batch-size-limit -Xswiftc 200 -Xswiftc -use-ld=lld
+    -Xswiftc -use-ld=lld
 # With OPTIMISED=1, Core and the simulator are optimised. That build runs many rounds sooner, and
 # the unoptimised one follows an edit sooner.
 OPTIMISED = 1
