@@ -12,6 +12,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 TEST_TARGETS = [folder.name for parent in ["Tests", "Tests/Simulation"]
                 for folder in (ROOT / parent).glob("*Tests")]
+# The variables on the command line of the calling make must not reach the makes under test.
+os.environ.pop("MAKEFLAGS", None)
 
 
 def run(*words, **variables):
