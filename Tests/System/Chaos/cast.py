@@ -31,7 +31,10 @@ MUTED = ("aq1", "aq2", "aq3", "aq4")
 REFUGE = "fm1"
 MACHINES = (*SHARED_MACHINES, LONE_MACHINE, HEIR_MACHINE, EVACUATED_MACHINE,
             *RACK, *SCALED_DOWN, BYSTANDER, *MUTED, REFUGE)
-HOSTS = NODES + MACHINES
+# Only the providers of `CRASHING` run on these, and no other fault is drawn for them.
+CRASH_MACHINES = ("ac1", "bc1")
+SILENCED_MACHINE = "ac2"
+HOSTS = (*NODES, *MACHINES, *CRASH_MACHINES, SILENCED_MACHINE)
 
 # Seconds, of all checks and heartbeats. They are short so that a round holds many faults.
 INTERVAL = 1
@@ -39,6 +42,7 @@ TIMEOUT = 1
 FAILURES = 2
 TTL = 5
 LEASE = 8
+LONG_LEASE = 3600
 TOMBSTONES_MAX = 1000
 # The least that Consul's API takes.
 CONSUL_REMOVE_AFTER = 60
@@ -81,6 +85,9 @@ class Kind:
     check: str = ""
     permanent: bool = True
     starts_critical: bool = False
+    lease: int = LEASE
+    # When its port closes, so do its connections to the nodes.
+    hangs_up: bool = False
 
     @property
     def is_probed(self) -> bool:
@@ -122,6 +129,14 @@ HEIR_KIND = Kind("consul-heir", "consul", "http", starts_critical=True)
 EVACUATED_KIND = Kind("evacuated", "native", "http")
 # Its address is a name, and no node probes a name.
 UNPROBEABLE_KIND = Kind("unprobeable", "native", permanent=False)
+# Named by what follows the crash. A long lease keeps an eviction from hiding a fault.
+CRASHING = {
+    name: Kind(f"crash-{name}", "native", permanent=False, lease=lease, hangs_up=True)
+    for name, lease in (
+        ("edited", LONG_LEASE), ("updated", LONG_LEASE), ("expiring", LEASE),
+        ("returning", LONG_LEASE), ("squatted", LONG_LEASE),
+        # Only the port of an overdue instance is probed, and so can time out.
+        ("silenced", 45))}
 
 
 @dataclass(frozen=True)

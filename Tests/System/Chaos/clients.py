@@ -2,7 +2,9 @@
 
 A call raises OSError if the node does not reply, and Refused if it replies with an error.
 """
+import contextlib
 import json
+import socket
 import time
 from typing import Protocol
 
@@ -35,16 +37,24 @@ class Native:
         self.key = {"appid": instance.app, "zone": instance.zone, "hostname": instance.name}
 
     def register(self, port: int) -> None:
-        instance = self.instance
-        metadata = {"discovery.lease": "permanent" if instance.kind.permanent else f"{LEASE}s"}
+        self.connection.write("register", **self.record(port))
+
+    def record(self, port: int, **metadata: str) -> dict[str, object]:
+        instance, kind = self.instance, self.instance.kind
+        metadata["discovery.lease"] = "permanent" if kind.permanent else f"{kind.lease}s"
         metadata["weight"] = str(instance.weight)
         if instance.kind.check:
             metadata["discovery.check"] = declared_check(instance, port)
         if instance.remove_after:
             metadata["discovery.remove_after"] = f"{instance.remove_after}s"
-        self.connection.write(
-            "register", **self.key, status=1, addrs=f"http://{instance.address(port)}",
-            metadata=json.dumps(metadata))
+        return {**self.key, "status": 1, "addrs": f"http://{instance.address(port)}",
+                "metadata": json.dumps(metadata)}
+
+    def hang_up(self) -> None:
+        """Unlike closing, this is safe while another thread uses the connection."""
+        if self.connection.kept and (link := self.connection.kept.sock):
+            with contextlib.suppress(OSError):
+                link.shutdown(socket.SHUT_RDWR)
 
     def beat(self, port: int) -> None:
         try:

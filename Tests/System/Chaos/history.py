@@ -44,6 +44,11 @@ class Effect(enum.Enum):
     EVACUATE = enum.auto()
     # An operator sets the next schedule.
     SCHEDULE = enum.auto()
+    # While it lasts, operators keep changing the instance's metadata, by `edit` or by `set`.
+    EDIT = enum.auto()
+    UPDATE = enum.auto()
+    # Another program listens on the port of a crashed provider.
+    SQUAT = enum.auto()
 
 
 DEFECTS = (Effect.STUTTER, Effect.PACKET_LOSS)
@@ -104,7 +109,7 @@ class Reply(enum.Enum):
 
 @dataclass(frozen=True)
 class Beat:
-    """A heartbeat or renewal, with the register that it may have led to."""
+    """A heartbeat, with the registration that it may have led to, or an operator's edit."""
 
     instance: str
     node: str
@@ -154,6 +159,11 @@ class History:
     shares: list[Shares] = field(default_factory=list)
     # By the app of a target: the instances that its callers got.
     balances: dict[str, list[Reading]] = field(default_factory=dict)
+    edits: list[Beat] = field(default_factory=list)
+    # Unlike `readings`, these also have the instances that take no traffic.
+    records: list[Reading] = field(default_factory=list)
+    # Some nodes run the previous release.
+    is_mixed: bool = False
 
     def faults_of(self, subject: str, *effects: Effect) -> list[Fault]:
         return [each for each in self.faults if each.subject == subject and each.effect in effects]

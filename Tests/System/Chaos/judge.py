@@ -56,17 +56,18 @@ def judge_targets(cluster: Cluster, verdict: Verdict) -> None:
 
 def judge(history: History) -> Verdict:
     verdict, cluster = Verdict(), Cluster(history)
-    readings = {
-        node: [(each, between(each.begin, each.end))
-               for each in history.readings if each.node == node]
-        for node in NODES}
+    readings, records = (
+        {node: [(each, between(each.begin, each.end)) for each in source if each.node == node]
+         for node in NODES}
+        for source in (history.readings, history.records))
     for instance in history.instances:
         promises, zone = Promises(Life(instance, cluster)), instance.zone
         for node in NODES:
             for demand in promises.demands(node):
                 if not demand.when:
                     continue
-                judged = [reading for reading, moments in readings[node]
+                source = records if demand.is_of_records else readings
+                judged = [reading for reading, moments in source[node]
                           if zone in reading.zones and demand.when.covers(moments)]
                 verdict.judgements[demand.guarantee] += len(judged)
                 wrong = tuple(each for each in judged

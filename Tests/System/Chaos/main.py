@@ -78,7 +78,7 @@ def play(plan: Plan, folder: Path, keep: Path | None, pipe: Connection) -> None:
             outcome.errors.append(str(error))
         history = stage.finish()
         outcome.verdict = judge(history)
-        outcome.errors += unseen(history, list(stage.problems.sightings))
+        outcome.errors += stage.errors + unseen(history, list(stage.problems.sightings))
         if outcome.errors or outcome.verdict.violations:
             explain(stage, history, outcome)
         else:

@@ -1,4 +1,5 @@
-"""Operators who set traffic rules, each at the next node that takes it."""
+"""Operators who set traffic rules and edit instances, each at the next node that takes it."""
+import contextlib
 import itertools
 import json
 import threading
@@ -7,8 +8,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from cast import NODES, Instance, connect, ip_of
+from clients import Native
 from harness import ENV, Clock, Refused
-from history import History, Order
+from history import Beat, Effect, Fault, History, Order, Reply
 from network import Network
 
 # No reader follows this app, so its schedule changes no list that is judged.
@@ -38,6 +40,25 @@ class Operators:
             self.last_weight += 1
             self.give("schedule", {"env": ENV, "appid": SCHEDULED_APP, "callers": "a",
                                    "shares": f"a={self.last_weight}"}, self.nodes)
+
+    def edit(self, instance: Instance, fault: Fault) -> None:
+        """Changes the metadata each second, at the nodes in turn."""
+        for revision, node in enumerate(itertools.cycle(NODES)):
+            client, begin, reply = Native(instance, node), self.clock.now(), Reply.NONE
+            if begin > fault.end:
+                return
+            metadata = {"revision": str(revision)}
+            route, form = (
+                ("edit", client.record(instance.port, **metadata)) if fault.effect is Effect.EDIT
+                else ("set", {**client.key, "metadata": json.dumps(metadata)}))
+            with contextlib.suppress(OSError, Refused), self.network.on(node):
+                response = connect(node, 1, over_loopback=True).ask("POST", route, **form)
+                if response["code"] == -400:
+                    raise RuntimeError(f"{node} refuses the {route} of {instance.name}: {response}")
+                reply = Reply.REFUSED if response["code"] else Reply.ACCEPTED
+            self.history.edits.append(Beat(instance.name, node, begin, self.clock.now(), reply))
+            if not self.clock.sleep(1):
+                return
 
     def give(self, route: str, form: Mapping[str, str], nodes: Iterator[str]) -> str | None:
         """The node that has stored the order. On its own machine nobody needs a token."""

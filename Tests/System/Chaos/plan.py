@@ -4,8 +4,9 @@ import random
 from collections.abc import Iterable, Sequence
 
 from cast import (
-    BYSTANDER, CONSUL_REMOVE_AFTER, HOSTS, LEVERS, LONE_MACHINE, MACHINES, MUTED, NODES, RACK,
-    SCALED_DOWN, ZONES, Instance, State, draw_instances, within)
+    BYSTANDER, CONSUL_REMOVE_AFTER, CRASH_MACHINES, CRASHING, HOSTS, LEASE, LEVERS, LONE_MACHINE,
+    MACHINES, MUTED, NODES, RACK, SCALED_DOWN, SILENCED_MACHINE, ZONES, Instance, State,
+    draw_instances, within)
 from harness.slow_link import Quality
 from history import DEFECTS, Effect, Fault, Link
 
@@ -71,6 +72,11 @@ class Plan:
             moment = self.draw.uniform(*self.episodes[0])
             self.faults.append(Fault(moment, moment, Effect.INHERIT, heir.name))
         self.add_lost_store(seed)
+        # The importer and the mirror are killed at some of these.
+        self.moments = {moment for fault in self.faults for moment in (fault.begin, fault.end)}
+        self.moments |= {moment for fault in self.faults if fault.effect is Effect.STUTTER
+                         for moment in range(int(fault.begin), int(fault.end))}
+        self.add_crashes(random.Random(f"crashes {seed}"))
         self.faults.sort(key=lambda fault: fault.begin)
         self.turns = {lever.app: self.draw_turns() for lever in LEVERS}
         # Drawn last, so that a seed has the same faults in a mixed cluster.
@@ -146,6 +152,28 @@ class Plan:
         killed = [each.subject for each in self.faults if each.effect is Effect.KILL]
         node = random.Random(seed).choice(killed or list(NODES))
         self.faults.append(Fault(1, 2, Effect.LOST_STORE, node))
+
+    def add_crashes(self, draw: random.Random) -> None:
+        """The crashes come in the first calm, so they last through every partition and restart."""
+        end = self.seconds
+        for role, kind in CRASHING.items():
+            name, begin = kind.name, draw.uniform(2.5, 3.5)
+            machine = SILENCED_MACHINE if role == "silenced" else draw.choice(CRASH_MACHINES)
+            # With this weight, they have no say in whether their app fails open.
+            self.instances += (
+                Instance(name, kind, machine, 20000 + 10 * len(self.instances), weight=1),)
+            closed = [(begin, begin + 4), (begin + 9, end - 14)] if role == "returning" else [
+                (begin, end)]
+            self.faults += [
+                Fault(*span, Effect.FAILURE, name, state=State.REFUSING) for span in closed]
+            self.faults += {
+                "edited": [Fault(begin + 4, end, Effect.EDIT, name)],
+                "updated": [Fault(begin + 4, end, Effect.UPDATE, name)],
+                # An edit after the eviction would register the instance.
+                "expiring": [Fault(begin + 2, begin + LEASE - 2.5, Effect.EDIT, name)],
+                "squatted": [Fault(begin + 8, end, Effect.SQUAT, name)],
+                "silenced": [Fault(begin + 4, end, Effect.CUT, f"{machine} from all nodes",
+                                   both_ways([machine], NODES))]}.get(role, [])
 
     def add_power_losses(self) -> None:
         """They begin in a healthy network. Those that last are judged after the last episode."""

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cast import (
-    BYSTANDER, FAILURES, INTERVAL, LEASE, MUTED, NODES, RACK, SCALED_DOWN, TIMEOUT, TTL, Kind,
-    Lever, State, Target, within, zone_of)
+    BYSTANDER, FAILURES, INTERVAL, LEASE, LONG_LEASE, MUTED, NODES, RACK, SCALED_DOWN, TIMEOUT, TTL,
+    Kind, Lever, State, Target, within, zone_of)
 from history import EDGE, KEEPING_OUT, Effect, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
 from truth import STORE_RETRY, Cluster, Life, during, surely_during
@@ -17,6 +17,10 @@ BACK_BY_PATH = 12 + INTERVAL + SLACK
 BACK_FROM_HIDING = 70 + SLACK
 OUT_BY_PROBE = FAILURES * INTERVAL + 2 * TIMEOUT + 5 + SLACK
 OUT_BY_TTL = TTL + 5 + SLACK
+# From a hang-up, and from the heartbeat that ends a crash.
+CRASH_NEWS = 1 + SLACK
+# By then, every peer has passed on the last heartbeat from before a crash.
+PASSED_ON = 4 + SLACK
 WITHOUT_CHECK = 40 + SLACK
 # From the end of a lease or the failure of a check, and from the end of a partition.
 OUT_IF_UNREACHABLE = 15 + SLACK
@@ -50,6 +54,8 @@ class Demand:
     wanted: bool
     addresses: frozenset[str]
     complaint: str
+    # It is about all instances that the node has, with any status.
+    is_of_records: bool = False
 
 
 def steered(cluster: Cluster, lever: Lever, node: str) -> Iterator[tuple[bool, Spans]]:
@@ -140,10 +146,14 @@ class Promises:
         kept, learnt = self.kept(node), self.learnt(node)
         yield demand(Guarantee.NO_LOSS, self.due, True, "is missing from a whole network")
         yield demand(Guarantee.CUT_ENDS, kept, True, "is dropped after the partition")
-        yield demand(Guarantee.CUT_ENDS, learnt & self.aftermath, False,
-                     "fails, and is let in after the partition")
         yield demand(Guarantee.BAD_LINK, self.vouched(node) & ~self.due & ~kept, True,
                      "is missing, though the node can call a node that has contact with it")
+        if not self.kind.permanent and not self.kind.check:
+            yield from self.crashed(node)
+        if self.kind.hangs_up:
+            return
+        yield demand(Guarantee.CUT_ENDS, learnt & self.aftermath, False,
+                     "fails, and is let in after the partition")
         yield demand(Guarantee.UNEARNED, learnt & ~self.aftermath, False,
                      "fails, was out, and is listed again")
         yield demand(Guarantee.UNEARNED, self.overdue & ~learnt, False,
@@ -154,6 +164,38 @@ class Promises:
                      "fails, and is listed beyond the deadline beside a broken node")
         yield from self.newest()
         yield demand(Guarantee.ORDERS, self.ordered_out(), False, "is listed against an order")
+
+    def crashed(self, node: str) -> Iterator[Demand]:
+        """An instance with a lease is out from its crash until its provider calls again."""
+        life, cluster, history = self.life, self.cluster, self.cluster.history
+        name, calm = life.instance.name, life.whole & ~cluster.stalled
+        squatted = during(history.faults_of(name, Effect.SQUAT))
+        closed = life.refusing & ~squatted
+        alive = life.whole & life.healthy & self.calling
+        in_sight = (closed & calm).since(alive.lasted(2).delayed(0.6))
+        # A lease that can end in the round may be the cause of an instance's absence.
+        found = (~life.shown[node] & ALWAYS.since(life.shown[node]) & (
+            closed & ~cluster.stalled if self.kind.lease == LONG_LEASE else in_sight)).lasted(0.2)
+        lasting = life.refusing & ~life.edited_late()
+        # Named: a late heartbeat and an open port. Peers also pass heartbeats on after a partition.
+        lasting &= ~squatted | cluster.whole.since((closed & calm).lasted(PASSED_ON))
+        if history.is_mixed:
+            # Release 2.0 ends a crash at a write, a restart, a time-out or an open port.
+            touched = during(history.faults_of(name, Effect.EDIT, Effect.UPDATE)) | squatted
+            lasting = (lasting & calm & ~touched).since(lasting.starts())
+        stored = ~cluster.may_forget(node, life.refusing.since(found)).extended(MOMENT)
+        out = (lasting & stored).since(found)
+        yield Demand(Guarantee.UNEARNED, out, False, life.addresses,
+                     "has crashed, was out, and is listed again")
+        if not self.kind.hangs_up:
+            return
+        yield Demand(Guarantee.DEAD, lasting & in_sight.lasted(CRASH_NEWS) & ~out, False,
+                     life.addresses, "has crashed, and is listed beyond the deadline")
+        yield Demand(Guarantee.DEAD, lasting & in_sight.lasted(self.kind.lease + SLACK), False,
+                     life.addresses, "has crashed, and outlasts its lease", is_of_records=True)
+        back = alive.lasted(CRASH_NEWS) & ~(~cluster.whole).extended(BACK_AFTER_CUT)
+        yield Demand(Guarantee.NO_LOSS, back & ~self.due, True, life.addresses,
+                     "is missing after its heartbeat")
 
     def kept(self, node: str) -> Spans:
         """After a partition, if the node listed the instance and had no reason to drop it."""

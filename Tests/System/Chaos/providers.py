@@ -64,6 +64,7 @@ class Provider:
         self.listeners: list[socket.socket] = []
         self.orders = deque([Request(clock.now(), self.port)])
         self.refusal = ""
+        self.clients: list[clients.Client] = []
         if self.state is not State.REFUSING:
             self.listen()
 
@@ -71,6 +72,9 @@ class Provider:
         before, self.state, self.is_dead = self.state, state, is_dead
         if state is State.REFUSING:
             self.close()
+            for client in self.clients if self.instance.kind.hangs_up else []:
+                assert isinstance(client, clients.Native)
+                client.hang_up()
         elif before is State.REFUSING:
             self.listen()
 
@@ -125,6 +129,7 @@ class Provider:
         nodes = deque((node, makers[instance.kind.client](instance, node))
                       for node in within(instance.zone, NODES) or NODES)
         nodes.rotate(instance.port // 10)
+        self.clients = [client for _, client in nodes]
         self.clock.spawn(partial(self.call, nodes, history))
 
     def call(self, nodes: deque[tuple[str, clients.Client]], history: History) -> None:

@@ -1,4 +1,5 @@
 """Reads the addresses that take traffic at a node, in every protocol."""
+import contextlib
 import itertools
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
@@ -90,6 +91,14 @@ class Reader:
                     Reading(self.node, protocol, begin, self.clock.now(), zones, addresses))
             if self.clock.now() - begin > 2 * STALL:
                 self.slow.append((begin, self.clock.now()))
+
+    def read_records(self, until: float) -> None:
+        connection = connect(self.node, PATIENCE)
+        while self.clock.sleep(2 * PAUSE) and (begin := self.clock.now()) < until:
+            with contextlib.suppress(OSError, Refused):
+                addresses = frozenset(native_addresses(connection.read("fetch", status=3)))
+                self.history.records.append(
+                    Reading(self.node, "fetch", begin, self.clock.now(), ZONES, addresses))
 
     def follow(self) -> None:
         """A long poll sees every list, also one that lasts only for a moment."""

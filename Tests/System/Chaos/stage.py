@@ -12,13 +12,13 @@ import mirror
 import successor
 from agent import Agent, occasion
 from callers import Callers
-from cast import APP, MACHINES, NODES, TARGETS, ZONES, State, connect, ip_of, within
+from cast import APP, HOSTS, MACHINES, NODES, TARGETS, ZONES, State, connect, ip_of, within
 from harness import DISCOVERY, Clock, Refused, command
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
 from neighbours import Neighbours
 from network import Network
 from operators import Operators
-from plan import Plan
+from plan import FIRST_CALM, Plan
 from pods import Pods
 from problems import Problems
 from processes import Member
@@ -60,6 +60,8 @@ class Stage:
         # The faults in effect, and when each really began.
         self.active: dict[Fault, float] = {}
         self.wall_zero = time.time()
+        # What the set-up has found wrong, without a reason to stop the round.
+        self.errors: list[str] = []
 
     def set_up(self, clients: Clients, released_program: str) -> None:
         for name in NODES:
@@ -69,7 +71,8 @@ class Stage:
                 for each in self.plan.faults))
         self.stores = Stores(self.plan, self.nodes, self.network, self.clock, self.wait_for)
         self.stores.play()
-        for machine in MACHINES:
+        self.errors += self.stores.errors
+        for machine in set(HOSTS) - set(NODES):
             self.network.drop_abandoned_requests(machine)
         self.meet_neighbours()
         self.pods = Pods(self.network, self.clock)
@@ -146,6 +149,7 @@ class Stage:
         for reader in self.readers:
             clock.spawn(reader.follow)
             clock.spawn(reader.read_in_turn)
+            clock.spawn(partial(reader.read_records, FIRST_CALM))
         for stream in self.streams:
             clock.spawn(stream.follow)
         self.steering.play()
@@ -159,14 +163,13 @@ class Stage:
         if self.mirror:
             self.mirror.play()
         moments = {moment for fault in plan.faults for moment in (fault.begin, fault.end)}
-        moments |= {moment for fault in plan.faults if fault.effect is Effect.STUTTER
-                    for moment in range(int(fault.begin), int(fault.end))}
-        for moment in sorted(each for each in moments if each < plan.seconds):
+        for moment in sorted(each for each in moments | plan.moments if each < plan.seconds):
             clock.sleep(moment - clock.now())
             self.step(moment)
-            self.pods.step()
-            if self.mirror:
-                self.mirror.step()
+            if moment in plan.moments:
+                self.pods.step()
+                if self.mirror:
+                    self.mirror.step()
         clock.sleep(plan.seconds - clock.now())
         self.wait_for(self.unread)
         self.wait_for(self.stores.unsettled)
@@ -204,6 +207,9 @@ class Stage:
                 self.network.lose_packets(None)
         failures = {each.subject: each.state for each in self.active
                     if each.effect is Effect.FAILURE}
+        # A provider that hangs has an open port, and sends no heartbeat.
+        failures |= {each.subject: State.HANGING for each in self.active
+                     if each.effect is Effect.SQUAT}
         for name, provider in self.providers.items():
             provider.set(failures.get(name, provider.instance.born),
                          self.has(Effect.DEATH, provider.instance.machine))
@@ -246,6 +252,9 @@ class Stage:
             self.network.lose_packets(fault.subject)
         elif fault.effect is Effect.SCHEDULE:
             self.clock.spawn(self.operators.schedule)
+        elif fault.effect in (Effect.EDIT, Effect.UPDATE):
+            instance = self.providers[fault.subject].instance
+            self.clock.spawn(partial(self.operators.edit, instance, fault))
         elif fault.effect is Effect.DRAIN:
             awake = [name for name in NODES if not any(
                 self.has(effect, name) for effect in (Effect.KILL, Effect.PAUSE, *DEFECTS))]
@@ -287,7 +296,8 @@ class Stage:
             history.instances, end, sorted(history.faults, key=lambda fault: fault.begin),
             list(history.writes), list(history.beats), list(history.readings), sorted(stalls),
             list(history.orders), {app: list(turns) for app, turns in history.turns.items()},
-            list(history.shares), {app: list(each) for app, each in history.balances.items()})
+            list(history.shares), {app: list(each) for app, each in history.balances.items()},
+            list(history.edits), list(history.records), bool(self.plan.released))
 
     def unread(self) -> list[str]:
         """A node that has stopped answering gives no wrong list, so the judges would miss it."""

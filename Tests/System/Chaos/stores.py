@@ -1,10 +1,11 @@
 """Before the other faults, nodes return from foreign, killed and old stores."""
 import contextlib
+import socket
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from cast import LEASE, NODES, connect, zone_of
+from cast import CRASH_MACHINES, LEASE, NODES, connect, ip_of, zone_of
 from harness import Clock, Refused
 from network import Network
 from plan import Plan, both_ways
@@ -17,6 +18,7 @@ FOREIGN_APP = "of-staging"
 FORGOTTEN_APP = "forgotten"
 # Its two instances have leases, so a store of half an hour leaves them out.
 RETURNING_APP = "returning"
+CRASHED_APP = "crashed"
 # A node with an older store waits for its seeds without a limit.
 WEEK_HOURS = 7 * 24
 
@@ -59,6 +61,7 @@ class Stores:
         self.clock, self.wait_for = clock, wait_for
         self.writer, self.absentee = NODES[0], nodes[NODES[-1]]
         self.generation = 0
+        self.errors: list[str] = []
 
     def play(self) -> None:
         """Leaves all nodes running."""
@@ -66,12 +69,16 @@ class Stores:
         self.start(NODES)
         self.wait_for(partial(write, self.writer, "register", KEPT_APP, "db-0"))
         self.wait_for(self.unsettled)
+        self.wait_for(self.crash)
+        self.wait_for(partial(differing, CRASHED_APP, []))
         # A peer may have the only copy of the last write, in its memory.
         self.kill_after_writes([self.writer])
         for node in self.nodes.values():
             node.stop()
         self.start(NODES)
         self.wait_for(self.unsettled)
+        self.wait_for(self.recall_crash)
+        self.wait_for(partial(write, self.writer, "cancel", CRASHED_APP, "one"))
         self.return_without_leases()
         self.return_from_old_stores()
         self.return_with_forgotten_instance()
@@ -91,6 +98,33 @@ class Stores:
         refused = node.launch().process
         self.wait_for(lambda: [] if refused.poll() == 1 else [f"{node.name} takes a foreign store"])
         node.delete_store()
+
+    def crash(self) -> list[str]:
+        """A provider registers, and crashes once a node has found its port open."""
+        machine = CRASH_MACHINES[0]
+        key = {"appid": CRASHED_APP, "zone": zone_of(self.writer), "hostname": "one"}
+        connection = connect(self.writer, 5)
+        assert connection.kept
+        with (self.network.on(machine), contextlib.closing(connection.kept),
+              socket.create_server(("", 0)) as listener):
+            connection.write(
+                "register", **key, status=1, metadata='{"discovery.lease": "1h"}',
+                addrs=f"tcp://{ip_of(machine)}:{listener.getsockname()[1]}")
+            listener.settimeout(5)
+            with listener.accept()[0] as probe:
+                probe.recv(1)
+            self.wait_for(partial(differing, CRASHED_APP, ["one"]))
+            connection.write("renew", **key)
+        return []
+
+    def recall_crash(self) -> list[str]:
+        """Only a store can tell of the crash. The killed writer may not have stored it yet, and
+        release 2.0 stores none."""
+        if not self.plan.released:
+            stopped = [name for name in NODES if name != self.writer]
+            self.errors += [f"after a restart, {each}"
+                            for each in differing(CRASHED_APP, [], stopped)]
+        return []
 
     def kill_after_writes(self, names: Sequence[str]) -> None:
         for _ in range(REPLACEMENTS):

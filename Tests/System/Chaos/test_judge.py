@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterable
 
 import ads
 from cast import (
-    KINDS, LEVERS, MACHINES, MUTED, NODES, RACK, SHARED_MACHINES, TARGETS, ZONES, Instance, State,
-    ip_of, within)
+    CRASHING, KINDS, LEVERS, MACHINES, MUTED, NODES, RACK, SHARED_MACHINES, TARGETS, ZONES,
+    Instance, State, ip_of, within)
 from history import Beat, Effect, Fault, History, Order, Reading, Reply, Shares, Turn, Write
 from judge import judge
 from plan import Plan, both_ways, calls
@@ -21,6 +21,9 @@ ALONE = Fault(20, 35, Effect.CUT, "", both_ways(["a1"], [*NODES[1:], "am1"]))
 MACHINE_CUT = Fault(20, 35, Effect.CUT, "", both_ways(["am1"], NODES))
 ERRORS = Fault(10, 60, Effect.FAILURE, "web", state=State.ERRORS)
 MOVE = Fault(25, 25, Effect.MOVE, "web")
+EDITS = Fault(14, 60, Effect.EDIT, "web")
+SQUAT = Fault(20, 60, Effect.SQUAT, "web")
+RESTART = Fault(25, 28, Effect.KILL, "a1")
 
 
 def deaths(machines: Iterable[str], begin: float = 10) -> list[Fault]:
@@ -29,6 +32,21 @@ def deaths(machines: Iterable[str], begin: float = 10) -> list[Fault]:
 
 def history_of(*faults: Fault, kind: str = "http", born: State = State.HEALTHY) -> History:
     return History((Instance("web", KINDS[kind], "am1", PORT, 5, born),), 60, list(faults))
+
+
+def crash(*faults: Fault, role: str = "edited", until: int = 60) -> History:
+    """The provider is down from second 10."""
+    failure = Fault(10, until, Effect.FAILURE, "web", state=State.REFUSING)
+    beats = [Beat("web", "a1", time, time, Reply.ACCEPTED)
+             for time in (*range(10), *range(until, 60))]
+    return History(
+        (Instance("web", CRASHING[role], "am1", PORT),), 60, [failure, *faults], beats=beats)
+
+
+def back_at(moment: float, *nodes: str) -> Lists:
+    """The instance is out from second 11, apart from one moment."""
+    return lambda node, time: (
+        PORT if time < 11 or time == moment and node in (nodes or NODES) else None)
 
 
 def broken(history: History, lists: Lists) -> set[Guarantee]:
@@ -231,6 +249,50 @@ class Judges(unittest.TestCase):
         self.assertEqual(broken(history, missing(22, 26)), {Guarantee.NO_LOSS})
         history.stalls.append((20, 24))
         self.assertEqual(broken(history, missing(22, 26)), set())
+
+
+class Crashes(unittest.TestCase):
+    def test_a_crash_is_found_in_time(self) -> None:
+        self.assertEqual(broken(crash(), missing(13, 60)), set())
+        self.assertEqual(broken(crash(), missing(14, 60)), {Guarantee.DEAD})
+
+    def test_only_its_provider_ends_a_crash_unless_the_cluster_is_mixed(self) -> None:
+        update = Fault(14, 60, Effect.UPDATE, "web")
+        for fault in EDITS, update, SQUAT, RESTART, MACHINE_CUT, ALONE:
+            history = crash(fault)
+            self.assertEqual(broken(history, missing(11, 60)), set())
+            self.assertEqual(broken(history, back_at(30, "a1")), {Guarantee.UNEARNED})
+            history.is_mixed = True
+            self.assertEqual(broken(history, back_at(30)), set())
+            self.assertEqual(broken(history, back_at(13)), {Guarantee.UNEARNED})
+
+    def test_a_stall_ends_no_crash(self) -> None:
+        history = crash()
+        history.stalls += [(9, 12), (29, 31)]
+        self.assertEqual(broken(history, missing(0, 0)), set())
+        self.assertEqual(broken(history, back_at(30)), {Guarantee.UNEARNED})
+
+    def test_a_node_may_forget_a_crash_that_it_could_not_store(self) -> None:
+        history = crash(RESTART, Fault(5, 40, Effect.FULL_DISK, "a1"))
+        self.assertEqual(broken(history, back_at(30, "a1")), set())
+        self.assertEqual(broken(history, back_at(30, "a2")), {Guarantee.UNEARNED})
+
+    def test_a_late_heartbeat_ends_a_crash_only_with_an_open_port(self) -> None:
+        early = Fault(11, 22, Effect.CUT, "", ALONE.links)
+        self.assertEqual(broken(crash(early, SQUAT), back_at(30)), set())
+        self.assertEqual(broken(crash(early, SQUAT), back_at(19)), {Guarantee.UNEARNED})
+
+    def test_a_provider_is_back_with_its_next_heartbeat(self) -> None:
+        self.assertEqual(broken(crash(until=20), missing(11, 23)), set())
+        self.assertEqual(broken(crash(until=20), missing(11, 24)), {Guarantee.NO_LOSS})
+
+    def test_an_edit_prolongs_no_lease_but_registers_an_evicted_instance(self) -> None:
+        for edited, kept, expected in (15, 19, set()), (15, 23, {Guarantee.DEAD}), (18, 23, set()):
+            history = crash(EDITS, role="expiring")
+            history.edits = [Beat("web", "a2", edited, edited, Reply.ACCEPTED)]
+            addresses = frozenset([history.instances[0].address(PORT)])
+            history.records = [Reading("a1", "fetch", kept, kept, ZONES, addresses)]
+            self.assertEqual(broken(history, missing(11, 60)), expected)
 
 
 class Parts(unittest.TestCase):

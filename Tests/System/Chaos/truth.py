@@ -70,7 +70,7 @@ class Cluster:
         nodes = within(zone, NODES)
         silent = {machine: ~self.linked(machine, nodes) for machine in within(zone, MACHINES)}
         for instance in self.history.instances:
-            if instance.zone == zone:
+            if instance.machine in silent:
                 silent[instance.machine] |= ALWAYS if instance.born is State.HANGING else during([
                     fault for fault in self.history.faults_of(instance.name, Effect.FAILURE)
                     if fault.state is State.HANGING or instance.kind.beats])
@@ -88,6 +88,12 @@ class Cluster:
             union(self.talks(node, each) & self.linked(machine, (each,))
                   for each in within(zone_of(machine), NODES))
             for machine in SHARED_MACHINES))
+
+    def may_forget(self, node: str, known: Spans) -> Spans:
+        """The node is killed before what it has `known` is surely in its store."""
+        full = during(self.history.faults_of(node, Effect.FULL_DISK)).extended(STORE_RETRY)
+        stored = known.since((known & self.up[node] & ~self.stalled & ~full).lasted(SYNC))
+        return self.killed[node].since(self.killed[node].starts() & ~stored)
 
     def may_lose(self, write: Write | Order) -> bool:
         """The node was killed before its store or a peer surely had the write."""
@@ -123,6 +129,8 @@ class Life:
         self.dead = cluster.dead(instance.machine)
         self.failing = surely_during(self.failures) | (NEVER if kind.is_unchecked else self.dead)
         self.failing &= ~self.heard_late()
+        self.refusing = ~self.heard_late() & surely_during(
+            [each for each in self.failures if each.state is State.REFUSING])
         self.evident = NEVER if kind.beats else ~during(deaths) & surely_during(
             [each for each in self.failures if each.state is not State.HANGING])
         orders = history.faults_of(instance.name, Effect.MOVE, Effect.RESTART, Effect.REGISTER)
@@ -165,6 +173,15 @@ class Life:
                 if beat.begin < pause.end and beat.end > pause.begin:
                     late |= between(pause.end - 0.5, pause.end + 1)
         return late
+
+    def edited_late(self) -> Spans:
+        """An edit may have come after the eviction, and is then a registration."""
+        history = self.cluster.history
+        end = self.instance.kind.lease + max(
+            (each.begin for each in self.beats if each.reply is Reply.ACCEPTED), default=0)
+        return union(
+            onward(each.begin) for each in history.edits if each.instance == self.instance.name
+            and (history.seconds if each.reply is Reply.NONE else each.end) > end)
 
     def heard(self, nodes: tuple[str, ...], *replies: Reply) -> Spans:
         """One of the nodes has had a heartbeat that is not about to run out."""
