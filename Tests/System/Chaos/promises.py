@@ -1,4 +1,7 @@
-"""What the guarantees demand of a node about an instance, and when."""
+"""What the guarantees demand of a node about an instance, and when.
+
+A comment that begins with "Named" marks an exception which guarantees.md makes. There is no other.
+"""
 import enum
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -8,13 +11,14 @@ from cast import (
     Kind, Lever, State, Target, within, zone_of)
 from history import EDGE, KEEPING_OUT, Effect, Reply
 from spans import ALWAYS, NEVER, Spans, between, intersection, onward, union
-from truth import STORE_RETRY, Cluster, Life, during, surely_during
+from truth import SYNC, Cluster, Life, during, surely_during
 
 # Seconds. Every deadline has this much added for a busy machine.
 SLACK = 2
 BACK_AFTER_CUT = 5 + max(INTERVAL, TIMEOUT) + SLACK
 BACK_BY_PATH = 12 + INTERVAL + SLACK
-BACK_FROM_HIDING = 70 + SLACK
+# Named: the other nodes probe an unlisted instance once a minute.
+BACK_FROM_UNLISTING = 70 + SLACK
 OUT_BY_PROBE = FAILURES * INTERVAL + 2 * TIMEOUT + 5 + SLACK
 OUT_BY_TTL = TTL + 5 + SLACK
 # From a hang-up, and from the heartbeat that ends a crash.
@@ -62,31 +66,32 @@ def steered(cluster: Cluster, lever: Lever, node: str) -> Iterator[tuple[bool, S
     """When the node must follow the lever's order, or its end: once spread, until the next."""
     history = cluster.history
     turns = history.turns.get(lever.app, [])
-    # A node that restarts serves what it has stored.
-    forgetful = cluster.killed[node] & during(
-        history.faults_of(node, Effect.FULL_DISK)).extended(STORE_RETRY)
     for index, turn in enumerate(turns):
-        # An instance that starts by a wrong clock counts as warm.
+        # Named: by a wrong clock, a warm-up can end too early.
         if turn.node and not (lever.route == "warm-up" and cluster.wrong_clock & between(
                 turn.ordered, turn.acknowledged)):
             last = onward(turn.acknowledged) & ~union(
                 onward(later.ordered) for later in turns[index + 1:])
-            spread = (last & cluster.whole & ~cluster.stalled).lasted(BACK_AFTER_CUT)
-            yield turn.is_on, (last & ~forgetful).since(spread)
+            calm = last & cluster.whole & ~cluster.stalled
+            forgetful = cluster.may_forget(node, last.since(calm.lasted(BACK_AFTER_CUT - SYNC)))
+            yield turn.is_on, (last & ~forgetful).since(calm.lasted(BACK_AFTER_CUT))
 
 
-def found_dead(cluster: Cluster, kind: Kind, machine: str, dead: Spans) -> Spans:
+def found_dead(cluster: Cluster, kind: Kind, machine: str, dead: Spans,
+               beside_broken: Spans = NEVER) -> Spans:
     """The instance has been `dead` for so long that it is out, unless its app fails open."""
+    # Named: a partition, or a node that has just left or returned, can delay the decision.
     steady = cluster.whole & ~cluster.stalled
     if kind.check:
         late = TTL if kind.beats else FAILURES * (INTERVAL + TIMEOUT)
     else:
         late = LEASE if kind.beats else 30 + FAILURES * 2
-        # Only a port that has accepted can be found dead.
+        # Named: only a port that has accepted can be found dead.
         dead = dead.since((steady & cluster.linked(machine, NODES)).lasted(2).delayed(0.6))
     # Two probes of a port without a check may take most of the time, so a fault starts it anew.
     watched = late + OUT_IF_UNREACHABLE if kind.is_unchecked else OUT_IF_UNREACHABLE
-    return dead.lasted(late + OUT_IF_UNREACHABLE) & steady.lasted(watched)
+    return (dead.lasted(late + OUT_IF_UNREACHABLE) & steady.lasted(watched)
+            | (dead & beside_broken).lasted(late + OUT_IF_UNREACHABLE + BROKEN_NODE))
 
 
 def served(cluster: Cluster, target: Target, node: str) -> Iterator[tuple[Spans, set[str], str]]:
@@ -101,6 +106,7 @@ def served(cluster: Cluster, target: Target, node: str) -> Iterator[tuple[Spans,
         when = usable(machines - lost, NODES).lasted(OUT_IF_UNREACHABLE) & intersection(
             found_dead(cluster, target.kind, each, cluster.dead(each)) for each in lost)
         yield when, machines - lost, "does not send its callers to just the living machines"
+    # Named: the nodes cannot tell that the instances of a lost zone are dead.
     if lost and "b" not in (target.callers, zone_of(node)):
         left = {each for each in machines if zone_of(each) != "b"}
         dark = intersection(cluster.dead(each) for each in machines - left) & intersection(
@@ -127,14 +133,18 @@ class Promises:
             rechecked = (life.whole & life.healthy).lasted(WITHOUT_CHECK - BACK_AFTER_CUT)
             changed |= (~rechecked).since(during(life.failures) | self.timed_out())
         self.due = (life.whole & life.healthy & self.calling & ~changed).lasted(BACK_AFTER_CUT)
-        # After a write, only a whole network is sure to bring all nodes the same record.
-        self.known = ~(~self.due).since(changed)
-        # A register starts the checks anew, and a drain hides what they have found.
-        self.undisturbed = ~(~self.due).since(life.rewritten | life.drained)
+        self.known = self.spread(changed)
+        # A registration starts the checks anew, and a drain hides what they have found.
+        self.undisturbed = self.spread(life.rewritten | life.drained)
         cut_ends = life.whole.starts() & onward(1)
         self.aftermath = life.whole.since(cut_ends) & cut_ends.extended(AFTERMATH)
-        self.hidden = self.may_be_hidden()
+        self.unlisted = self.may_be_unlisted()
         self.overdue = self.past_deadline()
+
+    def spread(self, changed: Spans) -> Spans:
+        """All nodes have the last change. Named: a node needs a connection to learn of it."""
+        arrived = (self.cluster.whole & ~self.cluster.stalled & ~changed).lasted(BACK_AFTER_CUT)
+        return ~(~arrived).since(changed)
 
     def demands(self, node: str) -> Iterator[Demand]:
         def demand(guarantee: Guarantee, when: Spans, wanted: bool, complaint: str) -> Demand:
@@ -200,6 +210,7 @@ class Promises:
     def kept(self, node: str) -> Spans:
         """After a partition, if the node listed the instance and had no reason to drop it."""
         life = self.life
+        # Named: a node that is catching up can be wrong briefly.
         # A node that could call none of the zone had no time-out to conclude anything from. But a
         # lease runs out there too, and no node can know that the network healed a moment before.
         apart = ~union(self.cluster.talks(node, each) for each in life.nodes)
@@ -218,7 +229,7 @@ class Promises:
             & ~self.life.shown[node] & ALWAYS.since(self.life.shown[node])
             for node in NODES)
 
-    def may_be_hidden(self) -> Spans:
+    def may_be_unlisted(self) -> Spans:
         remove_after = self.life.instance.remove_after
         if remove_after is None:
             return NEVER
@@ -233,7 +244,8 @@ class Promises:
         listed = self.life.shown[node].lasted(0.2)
         return union(
             path.since(self.due | path.lasted(MOMENT) & listed
-                       | path.lasted(BACK_BY_PATH) & ~self.hidden | path.lasted(BACK_FROM_HIDING))
+                       | path.lasted(BACK_BY_PATH) & ~self.unlisted
+                       | path.lasted(BACK_FROM_UNLISTING))
             for path in paths)
 
     def past_deadline(self) -> Spans:
@@ -245,44 +257,51 @@ class Promises:
             was_open = (life.whole & life.healthy).lasted(5).delayed(0.6)
             return (failing & life.evident).since(was_open).lasted(WITHOUT_CHECK)
         if not self.kind.check:
-            # Self-preservation and the eviction budget leave a lease without a deadline.
+            # `unreachable` has the deadline of a lease.
             return NEVER
+        # Named: a mass time-out, or a node that has just left or returned, can delay the decision.
         failing &= life.evident | ~cluster.mass_time_out[life.instance.zone]
         deadline, more = (OUT_BY_TTL, TTL + 5) if self.kind.beats else (OUT_BY_PROBE, TIMEOUT + 5)
         unsteady = (~cluster.whole).extended(60)
         return failing.lasted(deadline) & ~unsteady | failing.lasted(deadline + more)
 
+    def beside_broken(self, node: str) -> Spans:
+        cluster = self.cluster
+        return ~cluster.stalled & union(
+            cluster.broken[each] & cluster.connected(tuple(set(NODES) - {each}))
+            for each in NODES if each != node)
+
     def overlooked(self, node: str) -> Spans:
-        """Another node is broken, and the rest have had time to find the failure."""
+        """Another node is broken, and the rest have had time to find a failure by a check."""
         life, cluster = self.life, self.cluster
         if not self.kind.is_probed:
             return NEVER
-        one_broken = union(
-            cluster.broken[each] & cluster.connected(tuple(set(NODES) - {each}))
-            for each in NODES if each != node)
         failing = life.evident & self.undisturbed & cluster.linked(life.instance.machine, NODES)
-        return (one_broken & failing).lasted(OUT_BY_PROBE + BROKEN_NODE) & ~cluster.stalled
+        return (self.beside_broken(node) & failing).lasted(OUT_BY_PROBE + BROKEN_NODE)
 
     def unreachable(self, node: str) -> Spans:
         """The instance has timed out for so long that not even a mass time-out keeps it listed."""
         life, cluster = self.life, self.cluster
-        # Without a check, a program that hangs with its port open is healthy.
-        dead = (life.failing & ~life.evident if self.kind.check else life.dead) & self.undisturbed
-        return (found_dead(cluster, self.kind, life.instance.machine, dead)
+        # Named: without a check, a program that hangs with its port open stays listed.
+        dead = life.dead | (life.refusing if self.kind.beats else NEVER)
+        dead = (life.failing & ~life.evident if self.kind.check else dead) & self.undisturbed
+        return (found_dead(
+            cluster, self.kind, life.instance.machine, dead, self.beside_broken(node))
                 & (~cluster.may_fail_open(node)).lasted(OUT_IF_UNREACHABLE))
 
     def relisted(self, node: str) -> Spans:
-        """An app that fails open lists again what has gone out during the same mass time-out."""
+        """Named: an app that fails open lists again what has timed out in the mass time-out."""
         life, cluster = self.life, self.cluster
         # Self-preservation is a mass time-out too, and a few late leases are enough for it.
         mass = cluster.mass_time_out[life.instance.zone] if self.kind.permanent else ALWAYS
-        return (mass.since((~life.shown[node]).starts()) & ~life.evident
+        return (mass.since((~life.shown[node] & self.undisturbed).starts()) & ~life.evident
                 & cluster.may_fail_open(node)).extended(OUT_IF_UNREACHABLE)
 
     def learnt(self, node: str) -> Spans:
         """While a failure lasts, once the node has the instance out and no peer a later pass."""
         life, cluster = self.life, self.cluster
-        # The node listed it just before, and the network was whole around the start.
+        # Named: a node that is catching up can be wrong briefly, as by a peer's later pass. That
+        # cannot be if the node listed it just before, and the network was whole around the start.
         began_in_sight = life.failing.since(
             life.failing.starts().delayed(2) & (cluster.whole & ~cluster.stalled).lasted(4)
             & life.whole.lasted(2).delayed(2.6) & life.shown[node].delayed(2.6))
@@ -292,10 +311,13 @@ class Promises:
         if self.kind.is_probed:
             # Or it began in a partition, but has lasted so long that some node has seen it.
             sure |= seen.lasted(OUT_BY_PROBE + TIMEOUT + 5)
-        running = ~cluster.killed[node].extended(MOMENT) & ~cluster.stalled
-        out = ~life.shown[node] & ALWAYS.since(life.shown[node])
-        lasting = life.failing & running & self.undisturbed & ~self.relisted(node)
-        return lasting.since(sure & out.lasted(0.2))
+        found = sure & (~life.shown[node] & ALWAYS.since(life.shown[node])).lasted(0.2)
+        lasting = life.failing & ~cluster.stalled & self.undisturbed
+        # A failure is stored, and outlasts the death of the machine. A time-out is only a verdict.
+        failed = lasting.since(found & life.evident & life.whole)
+        # Named: a node that has just returned can delay that verdict.
+        restarted = cluster.may_forget(node, failed).extended(MOMENT)
+        return (lasting & ~restarted & (failed | ~self.relisted(node))).since(found)
 
     def ordered_out(self) -> Spans:
         """From when an order has had time to spread, until its end is asked for."""

@@ -48,6 +48,8 @@ class Rivals:
         if plan.registers_last:
             self.signs.reverse()
         self.has_moved = False
+        # The apps whose registration a node without ailments has acknowledged.
+        self.acknowledged: set[str] = set()
         self.instances = [f"i{each}" for each in range(int(plan.seconds) // OVERRIDE_PERIOD)]
         self.overridden: list[str] = []
 
@@ -82,6 +84,8 @@ class Rivals:
             for node, (app, host) in zip(reversed(HOME), self.signs):
                 with contextlib.suppress(OSError, Refused):
                     register(connect(node, 1), app, host)
+                    if node in self.sound:
+                        self.acknowledged.add(app)
 
     def override(self) -> None:
         """The instance reports the operator's status itself, at another node."""
@@ -109,8 +113,8 @@ class Rivals:
         wanted = {NAMED: ["named.invalid"], MOVER: [OLD_HOST]}
         for app, host in self.signs if self.has_moved else []:
             wanted[app] = [host]
-            # A fault may have refused or lost the registration.
-            if all(host not in hosts(node, app) for node in NODES):
+            # Named: a node may die with the only copy of a write. It may also have refused it.
+            if app not in self.acknowledged and all(host not in hosts(node, app) for node in NODES):
                 register(connect(HOME[0], 5), app, host)
         left = [f"{node} has {held} for {app}, and not {wanted[app]}"
                 for node in NODES for app in wanted if (held := hosts(node, app)) != wanted[app]]

@@ -128,6 +128,39 @@ class Judges(unittest.TestCase):
         self.assertEqual(broken(history_of(ERRORS), missing(25, 60)), {Guarantee.UNEARNED})
         self.assertEqual(broken(history_of(ERRORS), missing(12, 15)), {Guarantee.UNEARNED})
 
+    def test_a_failing_instance_stays_out_through_a_restart_with_a_store(self) -> None:
+        self.assertEqual(broken(history_of(ERRORS, RESTART), back_at(29, "a1")),
+                         {Guarantee.CUT_ENDS})
+        history = history_of(ERRORS, RESTART, Fault(5, 40, Effect.FULL_DISK, "a1"))
+        self.assertEqual(broken(history, back_at(29, "a1")), set())
+
+    def test_failing_open_lists_no_failing_instance_whose_machine_has_died(self) -> None:
+        mass = deaths(["am6", "am7", "am8", *MUTED], 5)
+        history = history_of(ERRORS, *mass, *deaths(SHARED_MACHINES, 20))
+        self.assertEqual(broken(history, back_at(30)), {Guarantee.UNEARNED})
+
+    def test_a_drain_excuses_nothing_once_its_end_has_spread(self) -> None:
+        history = history_of(Fault(5, 12, Effect.DRAIN, "web"), *deaths(["am1"]))
+        self.assertEqual(broken(history, missing(30, 60)), set())
+        self.assertIn(Guarantee.DEAD, broken(history, missing(0, 0)))
+
+    def test_a_closed_port_leaves_after_the_lease_but_a_stuck_process_need_not(self) -> None:
+        for state, expected in (State.REFUSING, {Guarantee.DEAD}), (State.HANGING, set()):
+            history = history_of(Fault(10, 60, Effect.FAILURE, "web", state=state), kind="lease")
+            self.assertEqual(broken(history, missing(35, 60)), set())
+            self.assertEqual(broken(history, missing(37, 60)), expected)
+
+    def test_a_broken_node_must_not_hide_a_time_out(self) -> None:
+        history = history_of(*deaths(["am1"], 5), Fault(4, 60, Effect.STUTTER, "a3"))
+        self.assertEqual(broken(history, missing(56, 60)), set())
+        self.assertEqual(broken(history, missing(58, 60)), {Guarantee.DEAD})
+
+    def test_one_bad_link_is_judged_once_a_registration_has_spread(self) -> None:
+        history = history_of(Fault(5, 60, Effect.CUT, "", calls(["a1"], ["am1"])), MOVE)
+        history.writes = [Write("web", "a1", PORT + 1, 25, 25.1)]
+        self.assertEqual(broken(history, lambda _, time: None if time == 50 else PORT + 1),
+                         {Guarantee.BAD_LINK})
+
     def test_a_dead_machine_leaves(self) -> None:
         history = history_of(*deaths(["am1"]))
         self.assertEqual(broken(history, missing(25, 60)), {Guarantee.UNEARNED})

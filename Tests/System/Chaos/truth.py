@@ -37,7 +37,7 @@ class Cluster:
                 self.cut[link] |= between(fault.begin, fault.end)
         self.killed = {node: self.away(node, Effect.KILL) for node in NODES}
         self.broken = {node: during(history.faults_of(node, *DEFECTS)) for node in NODES}
-        # A broken node counts as a stopped one, so the others owe all that they would owe then.
+        # Named: a broken node owes nothing, and the others owe what they would if it had stopped.
         self.up = {node: ~(self.killed[node] | self.away(node, Effect.PAUSE) | self.broken[node])
                    for node in NODES}
         self.wrong_clock = during(
@@ -80,7 +80,7 @@ class Cluster:
         return at_least(len(silent) // 2 + 1, (each.extended(3) for each in silent.values()))
 
     def may_fail_open(self, node: str) -> Spans:
-        """The node may have no news of most shared machines.
+        """The node may have no news of most shared machines. Named: an app fails open.
 
         Five of the nine have about half of `APP`. Its other faults leave more than a quarter.
         """
@@ -90,13 +90,13 @@ class Cluster:
             for machine in SHARED_MACHINES))
 
     def may_forget(self, node: str, known: Spans) -> Spans:
-        """The node is killed before what it has `known` is surely in its store."""
+        """Named: the node is killed before what it has `known` is surely in its store."""
         full = during(self.history.faults_of(node, Effect.FULL_DISK)).extended(STORE_RETRY)
         stored = known.since((known & self.up[node] & ~self.stalled & ~full).lasted(SYNC))
         return self.killed[node].since(self.killed[node].starts() & ~stored)
 
     def may_lose(self, write: Write | Order) -> bool:
-        """The node was killed before its store or a peer surely had the write."""
+        """Named: the node was killed before its store or a peer surely had the write."""
         full = during(self.history.faults_of(write.node, Effect.FULL_DISK)).extended(STORE_RETRY)
         # A write without a lease waits for them, unless the disk is known to fail.
         if (write.instance in self.permanent
@@ -144,6 +144,7 @@ class Life:
         self.drained = during(history.faults_of(instance.name, Effect.DRAIN)) | union(
             self.until_ended(each)
             for each in history.faults_of(instance.name, *KEEPING_OUT))
+        # Such an instance has not stayed healthy, so nothing is promised of it.
         self.removed = union(
             self.until_written(each.begin + instance.remove_after - 1, each.end)
             for each in self.failures
