@@ -35,6 +35,8 @@ def occasion(plan: Plan) -> tuple[Fault, str, str] | None:
         (fault, machine, node)
         for fault, machine, node in itertools.product(plan.faults, SHARED_MACHINES, nodes)
         if fault.effect in (Effect.CUT, Effect.STRAND) and fault.end - fault.begin >= LEAST_CUT
+        # A Consul service gets the zone of its node, and all instances must be in one zone.
+        and zone_of(node) == zone_of(machine)
         # `forward` would find any node that it can still reach.
         and all((machine, each) in fault.links for each in NODES)), None)
 
