@@ -13,6 +13,29 @@ extension TestNode {
         send { id, _ in .requested(id, .register(registration)) }
     }
 
+    /// An operator's edit, from another machine.
+    func edit(_ host: String, addrs: [String]? = nil, metadata: [(String, String)]) -> Int? {
+        var edit = Registration(
+            key: key(host), content: content(addrs: addrs ?? [host], metadata: metadata),
+            status: .up)
+        (edit.isEdit, edit.channel) = (true, Channel(id: .max, source: (0, 99)))
+        return take(send { id, _ in .requested(id, .register(edit)) })?.code
+    }
+
+    func update(_ host: String, _ name: String, to value: String) {
+        let entry = InstanceContent.Entry(key: Array(name.utf8), value: Array(value.utf8))
+        _ = set([.init(key: key(host), metadata: .merged([entry]))])
+    }
+
+    /// Lets time pass, in which each probe gets its result at once.
+    func run(_ length: TimeSpan, probes result: (String) -> Probe.Result) {
+        let end = now.monotonic + length
+        while now.monotonic < end {
+            wait(max(min(end, nextDeadline ?? end), now.monotonic) - now.monotonic)
+            answerProbes(result)
+        }
+    }
+
     @discardableResult
     func renew(_ host: String, on channel: UInt32, from source: UInt64 = 1) -> Outcome? {
         take(

@@ -32,11 +32,13 @@ import Testing
         run(.refused(port: 8080))
     }
 
-    /// A report of d1 that seems to be new.
-    private func report(_ version: RecordVersion) -> Record {
-        Record(
-            key: key("a").health, version: version, kind: .critical(reason: .portRefuses(8080)),
-            origin: Array("d1".utf8))
+    /// A report that seems to be new, as a node of 2.0 sends it. Without a reason it is withdrawn.
+    private func report(_ version: RecordVersion, _ reason: Reason = .portRefuses(8080)) -> Record {
+        let health = Health(
+            reason == .none ? .passing : .critical, reason: reason, observer: Array("d9".utf8),
+            since: .zero)
+        let report = CrashReport(health: health, registered: .epoch, age: .zero)
+        return Record(key: key("a").health, version: version, kind: .crash(report))
     }
 
     private var critical: [Bool?] { nodes.map { $0.held("a")?.isCritical } }
@@ -63,7 +65,7 @@ import Testing
     }
 
     @Test(arguments: 0..<3, [Probe.Result.open, .unknown])
-    func `an early renewal ends a crash report unless the port still refuses`(
+    func `an early renewal ends a crash report`(
         node: Int, result: Probe.Result
     ) {
         crash()
@@ -72,37 +74,101 @@ import Testing
         #expect(critical == [false, false, false] && agree(nodes))
     }
 
-    private func tellHeartbeat(to node: TestNode, age: TimeSpan = 100 * TimeSpan.millisecond) throws
-    {
+    private func tellHeartbeat(
+        to node: TestNode, age: TimeSpan = 100 * TimeSpan.millisecond, isFromOlderPeer: Bool = false
+    ) throws {
         let version = try #require(node.held("a")?.version)
         var changes = Changes(isSameZone: true)
+        changes.endsCrashReports = !isFromOlderPeer
         changes.bytes = key("a").packed
         let place = ByteRange(start: 0, count: changes.bytes.count)
         changes.renewals = [.init(key: place, version: version, age: age)]
         node.hear(changes)
     }
 
-    @Test(arguments: 0..<3)
-    func `a delayed heartbeat from before the crash does not bring the instance back`(node: Int)
-        throws
-    {
-        nodes[0].renew("a", on: 1)
+    @Test(arguments: 0..<3, [Probe.Result.refused(port: 8080), .unknown, .open])
+    func `a heartbeat that a peer passes on ends a crash only if the port is open`(
+        node: Int, result: Probe.Result
+    ) throws {
         crash()
-        for _ in 0..<2 {
-            try tellHeartbeat(to: nodes[node])
-            run(.refused(port: 8080))
-            #expect(critical == [true, true, true])
-        }
+        cluster.wait(10 * TimeSpan.second)
+        try tellHeartbeat(to: nodes[node])
+        for _ in 0..<2 { run(result) }
+        #expect(critical == Array(repeating: result != .open, count: 3))
         #expect(nodes[0].notes.count { if case .critical = $0 { true } else { false } } == 1)
     }
 
-    @Test func `no peer's late heartbeat outlasts the repeated report`() throws {
-        nodes[0].renew("a", on: 1)
+    @Test(arguments: 0..<3, [1, 5])
+    func `a heartbeat from a node of 2.0 ends a crash that is 4 s old`(node: Int, seconds: Int)
+        throws
+    {
         crash()
-        try tellHeartbeat(to: nodes[0])
-        run(.refused(port: 8080))
-        try tellHeartbeat(to: nodes[1], age: 1_100 * TimeSpan.millisecond)
+        cluster.wait(seconds * TimeSpan.second)
+        try tellHeartbeat(to: nodes[node], isFromOlderPeer: true)
+        run(.unknown)
+        #expect(critical == Array(repeating: seconds < 4, count: 3))
+    }
+
+    @Test(arguments: [Probe.Result.unknown, .open])
+    func `a withdrawal by a node of 2.0 counts only if the port is open`(result: Probe.Result)
+        throws
+    {
+        let version = try #require(nodes[1].held("a")?.version)
+        nodes[1].hear([report(version)], isSameZone: false)
+        #expect(nodes[1].held("a")?.isCritical == true)
+        nodes[1].hear([report(version, .none)])
+        run(result)
+        #expect(nodes[1].held("a")?.isCritical == (result != .open))
+    }
+
+    @Test func `a port that opens again ends no crash`() {
+        crash()
+        for _ in 0..<7 {
+            cluster.wait(10 * TimeSpan.second)
+            run(.open)
+        }
         #expect(critical == [true, true, true])
+    }
+
+    @Test(
+        arguments: 0..<3,
+        [("weight", "30"), (Declarations.leaseKey, "30s"), (Declarations.checkKey, "ttl=1h")])
+    func `neither an edit nor an update ends a crash`(node: Int, entry: (String, String)) {
+        crash()
+        #expect(nodes[node].edit("a", metadata: [entry]) ?? 0 == 0)
+        run(.open)
+        #expect(critical == [true, true, true] && agree(nodes))
+        nodes[node].update("a", Declarations.leaseKey, to: "20s")
+        run(.open)
+        #expect(critical == [true, true, true] && agree(nodes))
+        #expect(nodes.allSatisfy { $0.held("a")?.declared.leaseLength == 20 * TimeSpan.second })
+    }
+
+    @Test(arguments: 0..<3)
+    func `an edit that gives other addresses ends a crash`(node: Int) {
+        crash()
+        _ = nodes[node].edit("a", addrs: ["elsewhere"], metadata: [])
+        run(.open)
+        #expect(critical == [false, false, false] && agree(nodes))
+    }
+
+    @Test func `an update from afar does not hide the next crash`() {
+        cluster.transit = { _, _ in 150 * TimeSpan.millisecond }
+        nodes[0].renew("a", on: 1)
+        for _ in 0..<4 { run(.open) }
+        nodes[2].update("a", "weight", to: "30")
+        for _ in 0..<2 { run(.open) }
+        crash()
+        #expect(critical == [true, true, true])
+    }
+
+    @Test func `a crash outlasts an update that has missed it`() {
+        for other in ["d1", "d2"] { cluster.cut("d3", other) }
+        crash()
+        _ = nodes[2].edit("a", metadata: [("weight", "30")])
+        cluster.cuts = []
+        cluster.wait(15 * TimeSpan.second)
+        #expect(critical == [true, true, true] && agree(nodes))
     }
 
     @Test(arguments: 1..<3)
@@ -116,12 +182,13 @@ import Testing
     }
 
     @Test(arguments: 0..<3)
-    func `a report that arrives after the next heartbeat is withdrawn`(node: Int) throws {
+    func `a report that arrives after its end changes nothing`(node: Int) throws {
         crash()
+        let late = try #require(
+            nodes[0].node.records.record(of: key("a").health, at: cluster.now.monotonic))
         nodes[0].renew("a", on: 2)
         run(.open)
-        nodes[node].hear([report(try #require(nodes[0].held("a")?.version))])
-        cluster.wait(11 * TimeSpan.second)
+        nodes[node].hear([late])
         #expect(critical == [false, false, false] && agree(nodes))
     }
 
@@ -134,10 +201,11 @@ import Testing
         #expect(critical == [false, false, false])
     }
 
-    @Test func `a provider that has moved is judged by its new node alone`() {
+    @Test func `a provider that has moved is probed after a hang-up at either node`() {
         nodes[1].renew("a", on: 5)
         run(.open)
-        crash()
+        nodes[0].close(1)
+        run(.open)
         #expect(critical == [false, false, false])
         nodes[1].close(5)
         run(.refused(port: 8080))
@@ -163,13 +231,14 @@ import Testing
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         crash()
         nodes[1].renew("a", on: 2)
-        cluster.wait(TimeSpan.second)
+        cluster.wait(5 * TimeSpan.second)
         #expect(critical == [true, false, false])
         cluster.cuts = []
         cluster.wait(15 * TimeSpan.second)
         run(.open)
         #expect(critical == [false, false, false])
-        #expect(!nodes[1].notes.contains { if case .critical = $0 { true } else { false } })
+        let notes = nodes[1].notes + nodes[2].notes
+        #expect(!notes.contains { if case .critical = $0 { true } else { false } })
     }
 
     @Test func `a late crash report does not hit the next process`() throws {

@@ -34,6 +34,23 @@ import Testing
         #expect(nodes[at].renew("a", on: 3, from: machine)?.code == 0)
     }
 
+    @Test(arguments: [false, true])
+    func `a clone is not found once the probes have timed out for a lease`(isAlive: Bool) {
+        let node = TestNode()
+        node.allowProbes()
+        var registration = Registration(key: key("a"), content: content(addrs: ["a"]), status: .up)
+        registration.channel = Channel(id: 1, source: (0, machine))
+        node.send { id, _ in .requested(id, .register(registration)) }
+        node.run(TimeSpan.second) { _ in .open }
+        var codes: [Int?] = []
+        for _ in 0..<4 {
+            codes.append(node.renew("a", on: 2, from: clone)?.code)
+            node.run(30 * TimeSpan.second) { _ in .unknown }
+            if isAlive { node.renew("a", on: 1, from: machine) }
+        }
+        #expect(codes == [0, 0, 0, isAlive ? 0 : -404])
+    }
+
     @Test(arguments: [CheckRun.Result.status(503), .timedOut("does not answer"), .status(200)])
     func `only the machine itself renews an instance whose check fails`(result: CheckRun.Result) {
         let rig = CheckRig()
@@ -45,10 +62,12 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `without the right, only the machine itself renews`(isLocal: Bool) {
+    func `without the right, only the machine itself renews, or loopback if none is known`(
+        isLocal: Bool
+    ) {
         let rig = CheckRig()
         rig.register("a", "ttl=20s", from: isLocal ? loopback : machine)
-        let codes = [clone, machine].map { source in
+        let codes = [clone, machine, loopback].map { source in
             let request = rig["d1"].send { id, batch in
                 var renewal = Renewal(key: batch.store(key("a").packed))
                 renewal.unauthorizedSource = (0, source)
@@ -56,7 +75,7 @@ import Testing
             }
             return rig["d1"].take(request)?.code
         }
-        #expect(codes == [isLocal ? 0 : -404, 0])
+        #expect(codes == (isLocal ? [-404, -404, 0] : [-404, 0, -404]))
     }
 
     @Test func `a heartbeat from anywhere mends an expired TTL`() {

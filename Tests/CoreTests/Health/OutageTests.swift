@@ -72,12 +72,20 @@ import Testing
         run(seconds: 60) { #expect(allList(hosts) && liveness("h0") == [.healthy]) }
         rig.results["h0"] = .failed("refuses connections")
         run(seconds: 4)
-        #expect(allList(hosts[1...]) && liveness("h0") == [.failing])
-        rig.results["h0"] = timeout
-        run(seconds: 20) { #expect(allList(hosts[1...])) }
-        rig.results = [:]
-        run(seconds: 4)
-        #expect(allList(hosts))
+        #expect(allList(hosts[1...]) && !liveness("h0").contains(.healthy))
+    }
+
+    /// Defect: only a crash that followed a hang-up or a late heartbeat exempted the lease.
+    @Test func `a refusal at an overdue instance is a crash, and starts no self-preservation`() {
+        startWithLeases()
+        for host in hosts[..<5] { renewing[host] = nil }
+        run(seconds: 13)
+        for host in hosts[..<5] { rig.results[host] = .failed("refuses connections") }
+        run(seconds: 3)
+        #expect(rig.nodes.allSatisfy { $0.held("h0")?.conditions.crash != nil })
+        rig.results = ["h0": timeout]
+        run(seconds: 12) { #expect(allList(hosts[5...])) }
+        #expect(rig.nodes.allSatisfy { $0.hosts() == Array(hosts[5...]) && !$0.isSelfPreserving })
     }
 
     @Test func `a heartbeat from before a refusal does not end it`() throws {

@@ -52,6 +52,13 @@ import Testing
         #expect(!fleet.test.isSelfPreserving)
     }
 
+    @Test func `an update to status 1 makes no instance a successor`() {
+        let fleet = Fleet(["old1", "old2", "other1", "other2"])
+        fleet.age("old1", "old2")
+        _ = fleet.test.set(["other1", "other2"].map { .init(key: key($0), status: .up) })
+        #expect(fleet.hostsAfterLease().count == 4 && fleet.test.isSelfPreserving)
+    }
+
     @Test func `three replaced of twelve need no budget`() {
         let fleet = Fleet((10..<22).map { "h\($0)" })
         fleet.age("h10", "h11", "h12")

@@ -38,29 +38,26 @@ private func registry(_ hosts: String..., upSince: [TimeSpan] = []) -> Registry 
 private func leases(slots: UInt32) -> Leases {
     var leases = Leases(settings: NodeSettings(), now: instant(0))
     for slot in 0..<slots {
-        leases.grant(Slot(slot), of: key("h\(slot)"), at: instant(0), isHere: true)
+        leases.grant(Slot(slot), of: key("h\(slot)"), at: instant(0), by: .provider)
     }
     return leases
 }
 
 @Suite struct LeasePartTests {
-    @Test func `an echo of a heartbeat leaves it here, and an earlier one changes nothing`() {
+    @Test func `only the provider moves the time of its call, and an earlier time is no news`() {
         var heartbeats = Heartbeats(lease: 90 * second, now: instant(0))
-        heartbeats.track(0, from: instant(5), isHere: true)
-        let taken = [instant(4), instant(5) + TimeSpan.millisecond].map {
-            heartbeats.record(0, at: $0, isHere: false)
-        }
-        #expect(taken == [false, true] && heartbeats[0].isHere)
-        _ = heartbeats.record(0, at: instant(7), isHere: false)
-        #expect(!heartbeats[0].isHere && heartbeats.age(of: 0, at: instant(9)) == 2 * second)
+        heartbeats.track(0, from: instant(5), by: .provider)
+        let taken = [instant(4), instant(7)].map { heartbeats.record(0, at: $0, by: .peer) }
+        #expect(taken == [false, true] && heartbeats[0].called == instant(5))
+        #expect(!heartbeats[0].isDirect && heartbeats.age(of: 0, at: instant(9)) == 2 * second)
         #expect(heartbeats.age(of: 1, at: instant(9)) == 0)
     }
 
     @Test(arguments: [(UInt32(1), true), (5, false)])
     func `a lapsed instance is evicted unless many are overdue`(overdue: UInt32, isEvicted: Bool) {
         var (leases, notes) = (leases(slots: 10), [Effect]())
-        for slot in overdue..<10 { leases.renew(Slot(slot), at: instant(80)) }
-        leases.check(at: instant(91), notes: &notes)
+        for slot in overdue..<10 { leases.renew(Slot(slot), at: instant(80), by: .peer) }
+        leases.check(at: instant(91), notes: &notes) { UInt64($0.index) }
         let evicted = leases.nextEviction(at: instant(91))
         #expect((evicted == 0) == isEvicted && leases.isSelfPreserving != isEvicted)
     }
@@ -69,8 +66,8 @@ private func leases(slots: UInt32) -> Leases {
         let registry = registry("old", "new", upSince: [TimeSpan.day, TimeSpan.day + 65 * second])
         var (leases, now) = (leases(slots: 2), step(at: 70))
         leases.setClaim(.addressOrPlace, of: 1)
-        leases.renew(1, at: now.now)
-        leases.check(at: now.now, notes: &now.effects)
+        leases.renew(1, at: now.now, by: .peer)
+        leases.check(at: now.now, notes: &now.effects) { UInt64($0.index) }
         var successors = SuccessorDetector(settings: NodeSettings(), hashSeed: 1)
         successors.noteOverdue(registry[0], at: 0, lastHeard: instant(0), now: now.now)
         successors.noteRenewal(of: 1, registry, &leases, hasUnreachablePeer: false, in: &now)
@@ -189,9 +186,9 @@ private func leases(slots: UInt32) -> Leases {
         let leases = leases(slots: 2)
         let stored = StoredRecords(
             registry, leases.heartbeats, CheckTable(id: NodeID(1), zone: "sh001", hashSeed: 1),
-            OpenPorts(), Removals(settings: NodeSettings(), hashSeed: 1))
+            OpenPorts(), CrashReports(), Removals(settings: NodeSettings(), hashSeed: 1))
         return RecordSource(
-            registry: registry, leases: leases, crashReports: CrashReports(), stored: stored)
+            registry: registry, leases: leases, stored: stored)
     }
 
     @Test func `a parked poll is woken by a change, and its app goes with it`() {

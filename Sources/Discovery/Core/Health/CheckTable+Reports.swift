@@ -50,22 +50,22 @@ extension CheckTable {
         return results != entry.results && now - latest.reported >= Self.refreshInterval
     }
 
-    /// Reports the implicit check of a permanent instance. The first report, of a pass, lets all
-    /// nodes know that the port has accepted. `isOff`: crash detection may not call the port.
-    mutating func reportPort(
-        _ outcome: CheckOutcome?, isOff: @autoclosure () -> Bool, of index: Int, in step: inout Step
-    ) {
+    /// Takes a result of the implicit check of a permanent instance. The first report, of a pass,
+    /// lets all nodes know that the port has accepted. `isOff`: the port may not be called.
+    mutating func takePortOutcome(_ outcome: CheckOutcome?, isOff: Bool, of index: Int) {
         let entry = self[index]
         switch (outcome, entry.latest?.health.state) {
-        case (.passed, nil), (.passed, .critical): report(.passing, .none, of: index, in: &step)
-        case (.failed, .passing):
-            step.journal.statistics.crashes += 1
-            report(.critical, .portRefuses(entry.checks[0].port), of: index, in: &step)
-        // Nothing else would end the state.
-        case (.skipped, .critical) where !entry.source.isOfOtherNode(than: origin) && isOff():
-            report(.passing, .none, of: index, in: &step)
+        case (.passed, nil), (.passed, .critical): request(.note(.accepts, entry.slot))
+        case (.failed, .passing): noteRefusal(of: entry)
+        // Nothing else would end the crash.
+        case (.skipped, .critical) where !entry.source.isOfOtherNode(than: origin) && isOff:
+            request(.note(.accepts, entry.slot))
         default: break
         }
+    }
+
+    mutating func noteRefusal(of entry: CheckedInstance) {
+        request(.note(.refuses(.portRefuses(entry.checks[0].port)), entry.slot))
     }
 
     /// Called with a client's registration. The report travels in the same record as the instance,

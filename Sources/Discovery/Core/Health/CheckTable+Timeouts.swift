@@ -42,13 +42,11 @@ extension CheckTable {
 
     /// Takes what the nodes find together at the port of an overdue instance.
     mutating func takePortStatus(_ status: CheckStatus, of index: Int, in step: inout Step) {
-        let old = self[index]
-        var port = old.port
-        let reason = Reason.portRefuses(old.checks[0].port)
-        let refusal = Health(.critical, reason: reason, observer: origin, since: step.version)
-        port?.take(status, refusal: .init(health: refusal, reported: step.now))
-        guard port?.status != old.port?.status else { return }
-        show(index, in: &step) { $0.port = port }
+        if status == .failing { return noteRefusal(of: self[index]) }
+        guard status == .passing || status == .unable, status != self[index].port?.status else {
+            return
+        }
+        show(index, in: &step) { $0.port?.status = status }
     }
 
     /// Takes over the time-out that another node has found, or this node before its restart.

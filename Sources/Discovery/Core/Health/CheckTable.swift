@@ -6,6 +6,8 @@ struct CheckTable {
     enum Action {
         /// Consumers are to see this. `Health`: nil if the checks pass. `news`: for the event.
         case show(Slot, Health?, isPastRemoveAfter: Bool, news: Health?)
+        /// An implicit check has found the port open or closed.
+        case note(PortFact, Slot)
         /// The record of the instance has changed, although its version has not.
         case persist(Slot)
         case replicate(Slot)
@@ -126,9 +128,9 @@ struct CheckTable {
     mutating func update(_ index: Int, _ change: (inout CheckedInstance) -> Void) {
         guard var entry = entries[index].take() else { preconditionFailure("the entry is vacant") }
         count(entry, at: index, by: -1)
-        let before = (entry.timeout?.health, entry.port?.refusal?.reported)
+        let before = entry.timeout?.health
         change(&entry)
-        if entry.zone == ownZone, before != (entry.timeout?.health, entry.port?.refusal?.reported) {
+        if entry.zone == ownZone, before != entry.timeout?.health {
             zoneResults.append(entry.key, isDown: entry.isDown)
         }
         count(entry, at: index, by: 1)

@@ -67,7 +67,7 @@ struct CheckedInstance {
     // MARK: What follows from the results
 
     var probing: Liveness.Observations.Probing {
-        if failure != nil { return .fails }
+        if acceptedState == .critical { return .fails }
         if timeout != nil { return .timesOut }
         if let port { return port.status == .unable ? .impossible : .answers }
         // A warning is surely an answer only if it is for status 429.
@@ -75,13 +75,9 @@ struct CheckedInstance {
         return hasProbe && !isSkipped ? .answers : .impossible
     }
 
-    private var failure: Health? {
-        port?.refusal?.health ?? (acceptedState == .critical ? accepted?.health : nil)
-    }
-
     /// What consumers are shown.
     var health: Health? {
-        let reported = failure ?? accepted?.health
+        let reported = accepted?.health
         guard let timeout else { return reported }
         guard let reported, reported.state != .passing else { return timeout.health }
         var shown = timeout.health.state >= reported.state ? timeout.health : reported
@@ -92,9 +88,7 @@ struct CheckedInstance {
         return shown
     }
 
-    var state: Health.State {
-        failure != nil ? .critical : max(acceptedState, timeout?.health.state ?? .passing)
-    }
+    var state: Health.State { max(acceptedState, timeout?.health.state ?? .passing) }
 
     /// What consumers are shown of each check.
     var states: [Health.State] {
@@ -110,7 +104,7 @@ struct CheckedInstance {
     var hasFailed: Bool { state == .critical && health?.reason != .awaitingFirstPass }
 
     /// Whether an indirect check has ended against the instance. No report says so.
-    var isDown: Bool { timeout != nil || port?.refusal != nil }
+    var isDown: Bool { timeout != nil }
     /// Whether a time-out keeps the instance out of traffic.
     var isOut: Bool { timeout?.listing == .out }
     var outSince: Instant? { isOut ? timeout?.firstOut : nil }
@@ -213,23 +207,13 @@ struct CheckedInstance {
 }
 
 /// What the nodes of its zone find at the port of an instance whose heartbeats are overdue. Each
-/// node asks for itself, and none reports it: nodes differ on which instances are overdue.
+/// node asks for itself, because nodes differ on which instances are overdue.
 struct OverduePort {
     /// No time-out counts while the lease is running.
     var hasLeaseEnded: Bool
-    /// The last status that was neither pending nor a time-out. Until the first probe, the instance
-    /// is like one that cannot be probed.
-    private(set) var status = CheckStatus.unable
-    private(set) var refusal: CheckedInstance.Report?
-
-    /// A refusal lasts through time-outs, until a connection is accepted.
-    mutating func take(_ new: CheckStatus, refusal: CheckedInstance.Report) {
-        if new == .passing || (new == .unable && status != .failing) {
-            (status, self.refusal) = (new, nil)
-        } else if new == .failing, status != .failing {
-            (status, self.refusal) = (new, refusal)
-        }
-    }
+    /// Passing once the port has accepted. Until then, the instance is like one that cannot be
+    /// probed.
+    var status = CheckStatus.unable
 }
 
 /// A check that has timed out at every reachable node of its instance's zone.

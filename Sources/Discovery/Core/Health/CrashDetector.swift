@@ -12,8 +12,6 @@ struct CrashDetector {
     private static let probesPerHangUp: UInt8 = 4
     private static let shortPause = 50 * TimeSpan.millisecond
     private static let longPause = 125 * TimeSpan.millisecond
-    /// A repeated report is followed by a probe each second, until a heartbeat is due.
-    private static let probesPerRepeat: UInt8 = 30
     /// A client that closes so soon after its only request does so after each.
     private static let promptHangUp = 250 * TimeSpan.millisecond
 
@@ -21,15 +19,15 @@ struct CrashDetector {
     enum Discovery {
         /// The instance's ports accept for the first time: the position of the first such address.
         case open(Slot, address: UInt8, source: Channel.Address)
-        case crashed(Slot, Reason)
-        /// The results of `probeAgain`.
-        case stillCrashed(Slot)
-        case recovered(Slot)
+        case fact(PortFact, Slot)
     }
 
     private var ports: PortWatches
     /// Where the clients call from whose ports have yet to accept. Never walked.
     private var sources: [Slot: Channel.Address] = [:]
+    /// Since when the probes that another machine's heartbeats prompt have had no response. Never
+    /// walked.
+    private var unanswered: [Slot: Instant] = [:]
     /// Nil: crash detection is off.
     private var rule: ProbeRule?
     private(set) var reports = CrashReports()
@@ -41,31 +39,21 @@ struct CrashDetector {
 
     mutating func allow(_ rule: @escaping ProbeRule) { self.rule = rule }
 
-    mutating func hold(_ crash: CrashReports.Report, on key: InstanceKey, at slot: Slot) {
-        reports.insert(crash, on: key, at: slot)
-        if crash.lastHeartbeat == nil { forgetPorts(of: slot) }
+    /// A crashed instance is probed only when `suspect` asks for it. A crash that has ended may have
+    /// been a firewall's, so the ports have to prove themselves again before the next report.
+    mutating func hold(_ entry: CrashReports.Entry?, on key: InstanceKey, at slot: Slot) {
+        let wasShown = reports.shown(of: slot) != nil
+        if let entry { reports.insert(entry, on: key, at: slot) } else { reports.remove(slot) }
+        guard wasShown != (reports.shown(of: slot) != nil) else { return }
+        if wasShown || ports[slot].wasOpen == 0 { forgetPorts(of: slot) } else { ports.rest(slot) }
     }
 
-    /// Returns whether there was one. It may have been wrong, so the ports have to prove themselves
-    /// again before the next.
-    mutating func dropReport(on slot: Slot) -> Bool {
-        guard reports.remove(slot) else { return false }
-        forgetPorts(of: slot)
-        return true
-    }
-
-    /// Probes an instance that this node has found crashed.
-    mutating func probeAgain(_ slot: Slot, at now: Instant) {
-        ports[slot].phase = .suspected
-        ports[slot].count = Self.probesPerRepeat
-        ports.schedule(slot, at: now, now: now)
-    }
-
-    mutating func confirmReport(on slot: Slot, at time: Instant) { reports.confirm(slot, at: time) }
+    func unansweredSince(_ slot: Slot) -> Instant? { unanswered[slot] }
 
     /// Called when the instance has gone, or may be another process.
     mutating func forgetPorts(of slot: Slot) {
         if ports[slot].phase == .unproven { sources[slot] = nil }
+        if !unanswered.isEmpty { unanswered[slot] = nil }
         ports.reset(slot)
     }
 
@@ -76,15 +64,17 @@ struct CrashDetector {
     /// Whether a registration or renewal on this connection has to be passed to `watch`.
     @inline(__always)
     func needsWatch(_ slot: Slot, on channel: Channel) -> Bool {
-        !ports.isSettled(slot, on: channel) && rule != nil
+        (!ports.isSettled(slot, on: channel) && rule != nil)
+            || (!unanswered.isEmpty && unanswered[slot] != nil)
     }
 
     mutating func watch(
         _ instance: Instance, at slot: Slot, on channel: Channel, _ leases: borrowing Leases,
         now: Instant
     ) {
-        // Only a renewal ends a crash report, and a permanent instance need not send one.
-        guard let rule, !leases.isPermanent(slot), reports[slot] == nil else { return }
+        if !unanswered.isEmpty { unanswered[slot] = nil }
+        // The implicit check of a permanent instance watches its port.
+        guard let rule, !leases.isPermanent(slot), reports.shown(of: slot) == nil else { return }
         switch ports[slot].phase {
         case .unseen, .uncallable:
             let permissions = instance.content.addresses.map(rule)
@@ -107,14 +97,17 @@ struct CrashDetector {
         ports.link(slot, to: channel.id)
     }
 
-    /// Probes the instance once. `port`: one that any node has found open.
-    mutating func suspect(_ instance: Instance, at slot: Slot, _ port: OpenPort, now: Instant) {
-        let phase = ports[slot].phase
-        guard let rule, phase != .suspected, phase != .refusing else { return }
+    /// Probes the instance once, and returns whether it can. `port`: one that any node has found
+    /// open.
+    mutating func suspect(_ instance: Instance, at slot: Slot, _ port: OpenPort?, now: Instant)
+        -> Bool
+    {
+        if ports[slot].phase == .suspected || ports[slot].phase == .refusing { return true }
         if ports[slot].wasOpen == 0 {
+            guard let rule, let port else { return false }
             let source = Source.halves(of: port.source)
             let callable = instance.content.addresses.map(rule).callable(for: source)
-            guard callable & 1 << port.address != 0 else { return }
+            guard callable & 1 << port.address != 0 else { return false }
             forgetPorts(of: slot)
             ports[slot].callable = callable
             ports[slot].wasOpen = 1 << port.address
@@ -122,14 +115,25 @@ struct CrashDetector {
         ports[slot].phase = .suspected
         ports[slot].count = 1
         ports.schedule(slot, at: now, now: now)
+        return true
+    }
+
+    /// Another machine's heartbeat proves nothing, and would hide that the instance's have stopped.
+    mutating func suspectForOtherMachine(
+        _ instance: Instance, at slot: Slot, _ port: OpenPort?, now: Instant
+    ) {
+        if suspect(instance, at: slot, port, now: now) {
+            unanswered[slot] = unanswered[slot] ?? now
+        }
     }
 
     mutating func channelClosed(
         _ channel: UInt32, byClient: Bool, _ heartbeats: Heartbeats, at now: Instant
     ) {
-        for slot in ports.close(channel) where byClient && heartbeats[slot].isHere {
+        for slot in ports.close(channel) where byClient {
             let watch = ports[slot]
-            guard watch.phase == .proven || watch.phase == .suspected, reports[slot] == nil,
+            guard watch.phase == .proven || watch.phase == .suspected,
+                reports.shown(of: slot) == nil,
                 watch.isChannelKept || heartbeats.age(of: slot, at: now) >= Self.promptHangUp
             else { continue }
             ports[slot].phase = .suspected
@@ -161,7 +165,7 @@ struct CrashDetector {
         case .suspected, .refusing: ports.enqueue(slot, in: .high)
         case .proven:
             let (age, lease) = (leases.heartbeats.age(of: slot, at: now), leases.length(of: slot))
-            if !leases.heartbeats[slot].isHere || age >= lease { return ports[slot].phase = .away }
+            if age >= lease { return ports[slot].phase = .away }
             let late = Self.lateness(lease)
             if age < late.after { return awaitRenewal(of: slot, leases, at: now) }
             ports[slot].phase = .suspected
@@ -202,26 +206,17 @@ struct CrashDetector {
             guard open != 0, let source = sources.removeValue(forKey: slot) else { return nil }
             return .open(slot, address: UInt8(open.trailingZeroBitCount), source: source)
         }
-        let isDown = open == 0 && refused == ports[slot].wasOpen
-        if reports[slot] != nil {
-            return isDown ? noteFurtherRefusal(of: slot, at: step.now) : .recovered(slot)
+        if open | refused != 0, !unanswered.isEmpty { unanswered[slot] = nil }
+        let refusing = open == 0 && refused == ports[slot].wasOpen ? port : nil
+        if refusing == nil, reports.crash(of: slot) != nil {
+            ports[slot].phase = .away
+            return open == 0 ? nil : .fact(.accepts, slot)
         }
         ports[slot].wasOpen |= open
-        let refusing = isDown ? port : nil
         guard isConfirmed(slot, isRefusing: refusing != nil, leases, at: step.now), let refusing
         else { return nil }
         ports[slot].phase = .away
-        return .crashed(slot, .portRefuses(refusing))
-    }
-
-    /// Only the first refusal dates the report anew. Later ones would overrule real heartbeats.
-    private mutating func noteFurtherRefusal(of slot: Slot, at now: Instant) -> Discovery? {
-        let isFirst = ports[slot].count == Self.probesPerRepeat
-        ports[slot].count -= 1
-        if ports[slot].count > 0 { ports.schedule(slot, at: now + TimeSpan.second, now: now) }
-        guard isFirst else { return nil }
-        reports.confirm(slot, at: now)
-        return .stillCrashed(slot)
+        return .fact(.refuses(.portRefuses(refusing)), slot)
     }
 
     private mutating func prove(
@@ -239,9 +234,7 @@ struct CrashDetector {
     private mutating func isConfirmed(
         _ slot: Slot, isRefusing: Bool, _ leases: borrowing Leases, at now: Instant
     ) -> Bool {
-        if !leases.heartbeats[slot].isHere {
-            ports[slot].phase = .away
-        } else if isRefusing {
+        if isRefusing {
             if ports[slot].phase == .refusing { return true }
             ports[slot].phase = .refusing
             ports.schedule(slot, at: now + Self.shortPause, now: now)

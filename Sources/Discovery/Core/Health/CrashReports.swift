@@ -1,52 +1,65 @@
-/// The crashes that this node or a peer has found.
+/// The latest `CrashReport` of each instance that has one.
 ///
-/// A crash report is a record beside one version of its instance, and holds until the client's next
-/// heartbeat. Both travel as ages, so a delay makes them look later. Where that leaves their order
-/// unknown, the node that has found the crash decides: it repeats its report, or withdraws it. A
-/// crash report is not stored: anti-entropy sends it again.
+/// The end of a crash is kept too, so that it outranks the crash at a peer that has missed the end.
 struct CrashReports {
-    struct Report {
-        let failure: Health
-        /// When the ports last refused.
-        var time: Instant
-        /// For a crash that this node has found: the heartbeat before it.
-        var lastHeartbeat: Instant?
+    struct Entry {
+        let health: Health
+        /// When the report was made, at the latest.
+        let time: Instant
+        /// Whether the report keeps the instance out at this node. A crash that has arrived behind
+        /// a later heartbeat does not, until this node's own probe confirms it.
+        let isShown: Bool
+
+        var isCrash: Bool { health.state == .critical }
     }
 
-    private var reports: [Slot: Report] = [:]
+    private var crashes: [Slot: Entry] = [:]
+    private var ends: [Slot: Entry] = [:]
+    /// Of the crashes. Versions are left out, as in 2.0.
     private(set) var digests = SlotDigests()
 
+    /// Whether no crash is reported.
     @inline(__always)
-    var isEmpty: Bool { reports.isEmpty }
-    /// In ascending order.
-    var slots: [Slot] { reports.keys.sorted() }
+    var isEmpty: Bool { crashes.isEmpty }
+    /// The instances with a reported crash, in ascending order.
+    var slots: [Slot] { crashes.keys.sorted() }
     /// For counting only: the order differs from run to run.
-    var unorderedSlots: [Slot] { Array(reports.keys) }
+    var shownSlots: [Slot] { crashes.compactMap { $1.isShown ? $0 : nil } }
 
-    subscript(slot: Slot) -> Report? { reports.isEmpty ? nil : reports[slot] }
+    func crash(of slot: Slot) -> Entry? { crashes.isEmpty ? nil : crashes[slot] }
 
-    mutating func insert(_ crash: Report, on key: InstanceKey, at slot: Slot) {
-        reports[slot] = crash
+    func latest(of slot: Slot) -> Entry? { crash(of: slot) ?? (ends.isEmpty ? nil : ends[slot]) }
+
+    /// The crash that keeps the instance out.
+    func shown(of slot: Slot) -> Health? {
+        crash(of: slot).flatMap { $0.isShown ? $0.health : nil }
+    }
+
+    mutating func insert(_ entry: Entry, on key: InstanceKey, at slot: Slot) {
+        remove(slot)
+        guard entry.isCrash else { return ends[slot] = entry }
+        crashes[slot] = entry
         digests.insert(slot, digest: key.health.digest)
     }
 
-    mutating func confirm(_ slot: Slot, at time: Instant) {
-        if let known = self[slot]?.time, known < time { reports[slot]?.time = time }
-    }
-
-    /// Returns whether there was a crash report.
-    mutating func remove(_ slot: Slot) -> Bool {
+    mutating func remove(_ slot: Slot) {
         digests.remove(slot)
-        return !reports.isEmpty && reports.removeValue(forKey: slot) != nil
+        if !crashes.isEmpty { crashes[slot] = nil }
+        if !ends.isEmpty { ends[slot] = nil }
     }
 
-    /// The report, or else its withdrawal: one without a reason, and older than any heartbeat.
-    func record(on instance: Instance, at slot: Slot, now: Instant) -> Record {
-        let report = self[slot]
-        return Record(
-            key: instance.key.health, version: instance.version,
-            kind: .critical(reason: report?.failure.reason ?? .none),
-            origin: report?.failure.observer ?? [],
-            age: report.map { now - $0.time } ?? TimeSpan.day)
+    func report(on instance: Instance, at slot: Slot, now: Instant) -> CrashReport? {
+        latest(of: slot).map {
+            CrashReport(health: $0.health, registered: instance.registered, age: now - $0.time)
+        }
+    }
+
+    /// The report without its instance.
+    func record(on instance: Instance, at slot: Slot, now: Instant) -> Record? {
+        report(on: instance, at: slot, now: now).map {
+            Record(
+                key: instance.key.health, version: instance.version, kind: .crash($0),
+                origin: $0.health.observer, age: $0.age)
+        }
     }
 }

@@ -343,7 +343,7 @@ struct DirectChecker {
     ) -> Result? {
         let (declared, now) = (entry.checks[check], moment.monotonic)
         let last = heartbeats[entry.slot, check: check]
-        let allowed = declared.interval + (last.isHere ? .zero : Self.renewalSlack)
+        let allowed = declared.interval + (last.isDirect ? .zero : Self.renewalSlack)
         let isInTime = now < last.time + allowed
         // After a start or a pause of this node, the client has a whole TTL to send a heartbeat.
         if !isInTime, now < heartbeats.stability.listeningSince + allowed {

@@ -54,9 +54,7 @@ extension HealthMonitor {
         if entry.isImplicit {
             let isOff =
                 progress[0].outcome == .skipped && !direct.mayProbe(entry, from: table.origin)
-            return reporting(on: index, at: now) {
-                $0.reportPort(progress[0].outcome, isOff: isOff, of: index, in: &step)
-            }
+            return table.takePortOutcome(progress[0].outcome, isOff: isOff, of: index)
         }
         var stillFails = false
         reporting(on: index, at: now) {
@@ -190,7 +188,7 @@ extension HealthMonitor {
         indirect.suspect(index, at: now)
         // The client may renew here, outside its zone, and that zone may have missed it.
         if table[index].isWithinTTL(heartbeats, at: now),
-            heartbeats[slot].isHere || !heartbeats.checkAges(of: slot, at: now).isEmpty
+            heartbeats[slot].isDirect || !heartbeats.checkAges(of: slot, at: now).isEmpty
         {
             table.request(.replicateHeartbeat(slot))
         }

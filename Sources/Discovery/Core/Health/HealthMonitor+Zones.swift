@@ -133,8 +133,7 @@ extension HealthMonitor {
         else { return false }
         if entry.isDown, entry.timeout?.listing != .rechecking {
             if follower.isCatchingUp { return true }
-            let isAgreed = indirect[index]?.statuses.contains(.timedOut) == true
-            return follower.isDown(entry) && (isAgreed || entry.timeout == nil)
+            return follower.isDown(entry) && indirect[index]?.statuses.contains(.timedOut) == true
         }
         guard let agreement else { return false }
         return follower.isDown(entry) ? agreement.isConfirmed : entry.port?.hasLeaseEnded == false

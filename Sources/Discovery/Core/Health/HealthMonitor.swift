@@ -226,7 +226,6 @@ struct HealthMonitor {
     mutating func unwatchPort(of slot: Slot, in step: inout Step) {
         guard let index = table.index(of: slot), table[index].port != nil else { return }
         if table[index].timeout != nil { table.set(nil, of: index, in: &step) }
-        if table[index].state != .passing { table.takePortStatus(.passing, of: index, in: &step) }
         forget(slot)
     }
 
@@ -316,6 +315,13 @@ struct HealthMonitor {
     }
 
     // MARK: Reports
+
+    mutating func report(
+        _ state: Health.State, _ reason: Reason, of slot: Slot, in step: inout Step
+    ) {
+        guard let index = table.index(of: slot) else { return }
+        reporting(on: index, at: step.now) { $0.report(state, reason, of: index, in: &step) }
+    }
 
     /// A report that is accepted may end a suspicion. A new program's checks owe nothing to the
     /// results of the last one.

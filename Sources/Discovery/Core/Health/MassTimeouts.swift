@@ -21,7 +21,7 @@ struct MassTimeouts {
         /// The callers whose machines are a mass by themselves.
         var massCallers: Set<UInt64> = []
 
-        private static let machinesMin = 3
+        private static let machinesMin = SelfPreservation.lostMachinesMax + 1
 
         var isMass: Bool { timedOut >= Self.machinesMin && timedOut * 2 > machines }
         /// What the machines of one caller add to `callerBalance`.

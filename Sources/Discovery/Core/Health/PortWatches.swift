@@ -10,7 +10,7 @@ struct PortWatches {
         case unproven
         /// A port was open. The timer ends when a renewal is late.
         case proven
-        /// A port was open, but the client has crashed, or renews at another node now.
+        /// A port was open, but the client has crashed, or its lease has ended.
         case away
         case suspected
         /// The ports have refused once.
@@ -123,6 +123,12 @@ struct PortWatches {
         stop(slot)
         unlink(slot)
         self[slot] = Watch(lanes: self[slot].lanes)
+    }
+
+    /// Ends the timers and probes of the slot, and keeps what is known of its ports.
+    mutating func rest(_ slot: Slot) {
+        stop(slot)
+        self[slot].phase = .away
     }
 
     // MARK: Connections

@@ -2,20 +2,23 @@
 /// detection all read this, and each has its own idea of how long is too long.
 struct Heartbeats {
     struct Heartbeat {
-        var time = Instant(0)
-        /// False for a slot whose renewals matter to nothing.
-        var isTracked = false
-        /// Whether the client has called this node, and not a peer.
-        var isHere = false
+        /// `.min` for a slot whose renewals matter to nothing.
+        var time = Instant.min
+        /// When the provider has last called this node itself.
+        var called = Instant.min
+
+        @inline(__always)
+        var isTracked: Bool { time != .min }
+        /// Whether no peer has told of a later heartbeat than this node has received itself.
+        var isDirect: Bool { isTracked && called == time }
 
         @inline(__always)
         func age(at now: Instant) -> TimeSpan { isTracked ? max(.zero, now - time) : .zero }
     }
 
-    /// A renewal that a peer sends back looks later by its time under way.
-    private static let echo = 250 * TimeSpan.millisecond
-
     private var heartbeats: [Heartbeat] = []
+    /// The slots whose time is made up; see `Heard.Source.presumed`.
+    private var presumed = BitSet()
     /// For instances whose TTL checks are renewed one by one: when each was. Never walked.
     private var byCheck: [Slot: [Instant]] = [:]
     var stability: Stability
@@ -30,13 +33,16 @@ struct Heartbeats {
     @inline(__always)
     func age(of slot: Slot, at now: Instant) -> TimeSpan { self[slot].age(at: now) }
 
-    mutating func track(_ slot: Slot, from time: Instant, isHere: Bool) {
+    func isPresumed(_ slot: Slot) -> Bool { presumed[Int(slot)] }
+
+    mutating func track(_ slot: Slot, from time: Instant, by source: Heard.Source) {
         while heartbeats.count <= Int(slot) { heartbeats.append(Heartbeat()) }
-        heartbeats[Int(slot)] = Heartbeat(time: time, isTracked: true, isHere: isHere)
+        heartbeats[Int(slot)] = Heartbeat(time: time, called: source == .provider ? time : .min)
+        presumed[Int(slot)] = source == .presumed
     }
 
     mutating func forget(_ slot: Slot) {
-        heartbeats[Int(slot)] = Heartbeat()
+        (heartbeats[Int(slot)], presumed[Int(slot)]) = (Heartbeat(), false)
         if !byCheck.isEmpty { byCheck[slot] = nil }
     }
 
@@ -45,7 +51,7 @@ struct Heartbeats {
         guard !byCheck.isEmpty, let times = byCheck[slot], check < times.count,
             times[check] > self[slot].time
         else { return self[slot] }
-        return Heartbeat(time: times[check], isTracked: true)
+        return Heartbeat(time: times[check])
     }
 
     func age(of slot: Slot, check: Int, at now: Instant) -> TimeSpan {
@@ -72,14 +78,17 @@ struct Heartbeats {
 
     mutating func forgetChecks(of slot: Slot) { byCheck[slot] = nil }
 
-    /// Returns false, and changes nothing, unless the heartbeat is later than the last one.
+    /// Returns whether the heartbeat is later than the last one. The slot must be tracked.
     @inline(__always)
-    mutating func record(_ slot: Slot, at time: Instant, isHere: Bool) -> Bool {
-        let last = self[slot]
-        guard last.isTracked, time > last.time else { return false }
-        let isEcho = time - last.time < Self.echo
-        heartbeats[Int(slot)] = Heartbeat(
-            time: time, isTracked: true, isHere: isHere || (isEcho && last.isHere))
-        return true
+    mutating func record(_ slot: Slot, at time: Instant, by source: Heard.Source) -> Bool {
+        let last = heartbeats[Int(slot)]
+        let called = source == .provider ? max(last.called, time) : last.called
+        heartbeats[Int(slot)] = Heartbeat(time: max(last.time, time), called: called)
+        if source == .presumed {
+            if time > last.time { presumed[Int(slot)] = true }
+        } else if !presumed.isEmpty, time >= last.time {
+            presumed[Int(slot)] = false
+        }
+        return time > last.time
     }
 }

@@ -4,8 +4,6 @@
 /// (renewals were missed), then `lapsed` (evicted unless many are late), then `expired` (evicted
 /// however many are late). One with an `UncountedReason` is counted nowhere, and evicted when it
 /// lapses.
-///
-/// An update (`set`) does not renew a lease.
 struct Leases {
     let settings: NodeSettings
     private(set) var heartbeats: Heartbeats
@@ -15,6 +13,8 @@ struct Leases {
     private(set) var leases: [Lease] = []
     /// By slot, for the instances that declare a lease of their own. Never walked.
     private(set) var lengths: [Slot: TimeSpan] = [:]
+    /// For each lease that is not `fresh`, the hash of its instance's machine. Never walked.
+    private var machines: [Slot: UInt64] = [:]
     private(set) var zones: [Zone] = []
     private var zoneNumbers = ScopeNumbers()
     private(set) var envs: [Env] = []
@@ -110,7 +110,8 @@ struct Leases {
     /// Starts the lease of an instance. `hasRenewed`: false if the client has only registered.
     mutating func grant(
         _ slot: Slot, of key: InstanceKey, _ declared: Declarations = Declarations(),
-        at renewed: Instant, hasRenewed: Bool = true, isHere: Bool = false, claim: Claim = .nothing
+        at renewed: Instant, by source: Heard.Source, hasRenewed: Bool = true,
+        claim: Claim = .nothing
     ) {
         let isPermanent = declared.lifetime == .permanent
         if isPermanent { permanents.insert(slot) }
@@ -118,7 +119,7 @@ struct Leases {
         if isPermanent, declared.renewalInterval == nil { return }
         defer { if isPermanent { setUncounted(.permanent, of: slot) } }
         if let length = declared.leaseLength { lengths[slot] = length }
-        heartbeats.track(slot, from: renewed, isHere: isHere)
+        heartbeats.track(slot, from: renewed, by: source)
         while leases.count <= Int(slot) { leases.append(Lease()) }
         precondition(leases[Int(slot)].state == .none, "the slot has a lease already")
         let zone = join(key.packed.span.extracting(key.zone.range), of: key)
@@ -129,17 +130,20 @@ struct Leases {
         wheel.schedule(slot.index, at: renewed.addingSaturated(firstLook(at: slot)))
     }
 
-    /// Grants the lease anew, by other declarations. A shorter one counts from now: the client did
-    /// not know of it before.
+    /// Grants the lease anew, by other declarations. A shorter lease counts from now, because the
+    /// provider did not know of it before, unless the provider is overdue already.
     mutating func regrant(
         _ slot: Slot, of key: InstanceKey, _ declared: Declarations, at now: Instant
     ) {
-        let (old, heard) = (self[slot], heartbeats[slot])
-        let isNew = old.state == .none || declared.leaseLength ?? settings.lease < length(of: slot)
+        let (old, last) = (self[slot], heartbeats[slot])
+        let isShorter = declared.leaseLength ?? settings.lease < length(of: slot)
+        let isNew = old.state == .none || (isShorter && (old.state == .fresh || isPermanent(slot)))
+        let source: Heard.Source =
+            isNew || heartbeats.isPresumed(slot) ? .presumed : last.isDirect ? .provider : .record
         end(slot)
         grant(
-            slot, of: key, declared, at: isNew ? now : heard.time, hasRenewed: old.hasRenewed,
-            isHere: heard.isHere, claim: old.claim)
+            slot, of: key, declared, at: isNew ? now : last.time, by: source,
+            hasRenewed: old.hasRenewed, claim: old.claim)
     }
 
     /// Counts the lease in another zone. One that has ended stays, because its zone has queued it.
@@ -183,9 +187,9 @@ struct Leases {
 
     /// The hot path: one write to memory for a fresh lease. `renewed` is before now if the client
     /// renewed at another node. A time before the last renewal changes nothing.
-    mutating func renew(_ slot: Slot, at renewed: Instant, isHere: Bool = false) {
+    mutating func renew(_ slot: Slot, at renewed: Instant, by source: Heard.Source) {
         let index = Int(slot)
-        guard heartbeats.record(slot, at: renewed, isHere: isHere) else { return }
+        guard heartbeats.record(slot, at: renewed, by: source) else { return }
         if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }
         if leases[index].state != .fresh || leases[index].isQuiet { refresh(slot, at: renewed) }
     }
@@ -201,6 +205,7 @@ struct Leases {
         change(slot) { $0.state = .fresh }
         lateCount -= 1
         overdue.remove(slot)
+        machines[slot] = nil
         if leases[index].uncounted == .replaced { setUncounted(nil, of: slot) }
     }
 
@@ -239,10 +244,15 @@ struct Leases {
             numbers.expected += difference
             if lease.state != .fresh { numbers.overdue += difference }
         }
-        envs[zones[Int(lease.zone)].env].guardState.counts.change(hasRenewed: lease.hasRenewed, add)
-        zones[Int(lease.zone)].guardState.counts.change(hasRenewed: lease.hasRenewed, add)
-        guard lease.state != .fresh, lease.lateness == .timely else { return }
-        zones[Int(lease.zone)].unproven.change(hasRenewed: lease.hasRenewed, add)
+        let (zone, env) = (Int(lease.zone), zones[Int(lease.zone)].env)
+        envs[env].guardState.counts.change(hasRenewed: lease.hasRenewed, add)
+        zones[zone].guardState.counts.change(hasRenewed: lease.hasRenewed, add)
+        guard lease.state != .fresh, let machine = machines[slot] else { return }
+        envs[env].guardState.count(machine, hasRenewed: lease.hasRenewed, by: difference)
+        zones[zone].guardState.count(machine, hasRenewed: lease.hasRenewed, by: difference)
+        if lease.lateness == .timely {
+            zones[zone].unproven.change(hasRenewed: lease.hasRenewed, add)
+        }
     }
 
     /// Ends the lease of a removed instance. Does nothing for an instance without a lease.
@@ -254,7 +264,7 @@ struct Leases {
         wheel.cancel(slot.index)
         if lease.state.rawValue >= State.lapsed.rawValue { lapsedCount -= 1 }
         count(slot, by: -1)
-        if lease.state != .fresh { lateCount -= 1 }
+        if lease.state != .fresh { (lateCount, machines[slot]) = (lateCount - 1, nil) }
         overdue.remove(slot)
         leases[index] = Lease()
         heartbeats.forget(slot)
@@ -263,14 +273,14 @@ struct Leases {
     }
 
     /// Finds the overdue instances and the protected zones. Call before `nextEviction`.
-    mutating func check(at now: Instant, notes: inout [Effect]) {
+    mutating func check(at now: Instant, notes: inout [Effect], machine: (Slot) -> UInt64) {
         lastCheck = now
         evictionZone = 0
         (newlyOverdue, newlyQuiet) = ([], [])
         if stability.closeGap(at: now), lateCount > 0 { regrading.begin(count: leases.count) }
         for _ in 0..<settings.visitsPerStepMax {
             if let slot = wheel.popDue(at: now) {
-                advance(Slot(slot), at: now)
+                advance(Slot(slot), at: now, machine)
             } else if let slot = regrading.next().map({ Slot(UInt32($0)) }) {
                 if isOverdue(slot), grade(slot, at: now) { regraded.append(slot) }
             } else {
@@ -350,7 +360,9 @@ struct Leases {
             }
         }
         let expected = envs[env].guardState.counts.all.expected
-        guard envs[env].budget.take(of: expected, at: now) else { return nil }
+        guard
+            envs[env].guardState.hasLostFewMachines || envs[env].budget.take(of: expected, at: now)
+        else { return nil }
         return self[keyPath: queue].popFirst()?.slot
     }
 
@@ -364,7 +376,7 @@ struct Leases {
         }
     }
 
-    private mutating func advance(_ slot: Slot, at now: Instant) {
+    private mutating func advance(_ slot: Slot, at now: Instant, _ machine: (Slot) -> UInt64) {
         let index = Int(slot)
         let renewed = heartbeats[slot].time
         let age = now - renewed
@@ -377,6 +389,7 @@ struct Leases {
         }
         let zone = Int(leases[index].zone)
         if leases[index].state == .fresh {
+            machines[slot] = machine(slot)
             change(slot) { $0.state = .overdue }
             lateCount += 1
             newlyOverdue.append(slot)

@@ -1,10 +1,18 @@
 /// Stops evictions if so many instances miss renewals that the network is the likelier cause.
 enum SelfPreservation {
+    /// So many machines can be lost without a fault of the network.
+    static let lostMachinesMax = 2
+
     struct Numbers: Equatable {
         /// Instances that should be renewing.
         var expected = 0
         /// Instances among them that missed renewals.
         var overdue = 0
+
+        /// Whether the loss of the overdue instances' machines explains that they are overdue.
+        fileprivate func areExplained(by machines: [UInt64: Int]) -> Bool {
+            machines.count <= lostMachinesMax && 2 * overdue < expected
+        }
     }
 
     /// How many instances of a scope are overdue. Counted from live leases, so an eviction lowers
@@ -19,11 +27,13 @@ enum SelfPreservation {
             if !hasRenewed { change(&neverRenewed) }
         }
 
+        fileprivate var areMostNew: Bool { neverRenewed.expected * 2 > all.expected }
+
         /// The instances whose missing renewals say something about the network. A deployment that
         /// crashes in a loop leaves some that have never renewed: they are no reason to keep dead
         /// instances. But if most instances have not renewed yet, all count.
         var significant: Numbers {
-            if neverRenewed.expected * 2 > all.expected { return all }
+            if areMostNew { return all }
             return Numbers(
                 expected: all.expected - neverRenewed.expected,
                 overdue: all.overdue - neverRenewed.overdue)
@@ -35,6 +45,17 @@ enum SelfPreservation {
         /// Whether too many were overdue at the last `settle`.
         private(set) var isExceeded = false
         private(set) var isProtected = false
+        /// How many overdue instances each machine has: of all, and of those that have renewed.
+        private var machines: [UInt64: Int] = [:]
+        private var renewedMachines: [UInt64: Int] = [:]
+
+        var hasLostFewMachines: Bool { counts.all.areExplained(by: machines) }
+
+        /// Counts an overdue instance for its machine.
+        mutating func count(_ machine: UInt64, hasRenewed: Bool, by difference: Int) {
+            machines.add(difference, to: machine)
+            if hasRenewed { renewedMachines.add(difference, to: machine) }
+        }
 
         /// Decides again whether the scope is protected. Returns a note if that has changed.
         /// `queued`: leases that do not count as overdue, because their heartbeats may be queued.
@@ -49,7 +70,8 @@ enum SelfPreservation {
             }
             let (expected, overdue) = (known.significant.expected, known.significant.overdue)
             let allowed = SelfPreservation.allowedOverdue(of: expected, percentMax: percentMax)
-            isExceeded = overdue > allowed
+            let lost = known.areMostNew ? machines : renewedMachines
+            isExceeded = overdue > allowed && !known.significant.areExplained(by: lost)
             let isNow = isExceeded && (canBegin || isProtected)
             if isNow == isProtected { return nil }
             isProtected = isNow

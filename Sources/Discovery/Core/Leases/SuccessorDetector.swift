@@ -57,7 +57,7 @@ struct SuccessorDetector {
         guard leases[slot].claim != .nothing, !leases.isOverdue(slot),
             leases.heartbeats.age(of: slot, at: step.now) < overlap
         else { return }
-        let age = step.wall - registry[slot].upSince
+        let age = step.wall - registry[slot].started
         if age > 3 * lease { return leases.setClaim(.nothing, of: slot) }
         takeAddresses(for: slot, registry, &leases, in: &step)
         if leases[slot].claim == .addressOrPlace {
@@ -75,7 +75,7 @@ struct SuccessorDetector {
         let new = registry[slot]
         for address in addresses(of: new) {
             while let old = vacancies.first(at: address, in: leases),
-                new.upSince > registry.slots[Int(old)].renewed
+                new.started > registry.slots[Int(old)].renewed
             {
                 let overdue = registry[old]
                 let isSibling = group(of: overdue.key) == group(of: new.key)
@@ -105,12 +105,12 @@ struct SuccessorDetector {
         // A peer may still get its heartbeats. If not, that peer finds the successor.
         let mayLackHeartbeats =
             hasUnreachablePeer || leases.mayBeCatchingUp(with: old, at: step.now)
-        if mayLackHeartbeats, !leases.heartbeats[old].isHere { return }
+        if mayLackHeartbeats, !leases.heartbeats[old].isDirect { return }
         let (predecessor, renewed) = (registry[old], registry.slots[Int(old)].renewed)
         // Instances that started within a lease of each other are one generation: an overlap
         // between them is no deploy.
-        let delay = new.upSince - renewed
-        let lead = new.upSince - predecessor.upSince
+        let delay = new.started - renewed
+        let lead = new.started - predecessor.started
         guard delay > .zero || (delay > -overlap && lead > lease) else { return }
         leases.setClaim(.address, of: slot)
         let since = renewed - overlap
@@ -134,4 +134,9 @@ struct SuccessorDetector {
             ByteHash.join(zone, hash.wide($0.span))
         }
     }
+}
+
+extension Instance {
+    /// An update to status 1 moves `upSince`, but starts no process.
+    fileprivate var started: WallTime { min(upSince, registered) }
 }

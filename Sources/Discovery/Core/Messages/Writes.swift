@@ -35,11 +35,16 @@ package struct Registration: Sendable {
     package var keepsExpiredTTL = false
     /// Whether the instance's own process has sent this, although the instance is permanent.
     package var isFromProcess = false
+    /// Whether this is an edit that keeps the addresses, and so is about the same process.
+    var isInPlace = false
     /// Whether this changes only what differs from the present instance; see `Node.asEdit`.
     package var isEdit = false
     /// Set if this only amends the instance in that version, which keeps the source and the time of
     /// its registration. Refused if the instance has changed since.
     package var basis: RecordVersion?
+
+    /// Whether this changes an instance, and says nothing of its provider.
+    var isUpdate: Bool { isInPlace || basis != nil }
 
     package init(
         key: InstanceKey, content: InstanceContent, status: InstanceStatus,

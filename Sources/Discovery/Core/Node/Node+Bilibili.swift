@@ -51,7 +51,7 @@ extension Node {
         guard registry.holds(key.drain) || registry.traffic.rules.knowsExclusions else {
             return
         }
-        noteHeartbeat(of: slot, age: .zero, from: sender, in: &step)
+        noteHeartbeat(of: slot, by: .olderPeer, from: sender, in: &step)
         cluster.replicateToBilibili(key, at: step.now)
     }
 

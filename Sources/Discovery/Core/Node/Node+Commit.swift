@@ -178,7 +178,7 @@ extension Node {
         step.journal.retiredBytes += old.byteCount
         leases.end(slot)
         forgetPorts(of: slot)
-        _ = crashes.dropReport(on: slot)
+        crashes.hold(nil, on: old.key, at: slot)
         checks.forget(slot)
         cluster.forget(slot)
         newest.remove(of: app) { $0 == slot }

@@ -38,6 +38,7 @@ extension Node {
         let isInPlace = parts.addrs.joined(separator: comma)
             .elementsEqual(old.content.addresses.joined(separator: comma))
         if isInPlace { parts.addrs = old.content.addresses }
+        (edit.isInPlace, edit.keepsExpiredTTL) = (isInPlace, isInPlace)
         // An export has the status that a maintenance or an override gives.
         let isKeptOut =
             parts.metadata.contains { OperatorActions.Kind($0) != nil } && old.actions.keepOut
@@ -61,7 +62,7 @@ extension Node {
                     + "check would drop: register the instance again through Consul's API")
         }
         if isInPlace, after.allSatisfy({ before.contains(where: $0.hasSameTarget) }) {
-            (edit.basis, edit.keepsExpiredTTL) = (old.version, true)
+            edit.basis = old.version
         } else if let channel = edit.channel,
             let local = after.first(where: { $0.host == "localhost" && before.contains($0) }),
             Source(channel, at: own.origin) != checks.source(of: slot)

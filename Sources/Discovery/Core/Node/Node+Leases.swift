@@ -14,20 +14,22 @@ extension Node {
             noteConflictingRenewal(of: slot, from: renewal.sender, in: &step)
             return conflict
         }
-        if let source = renewal.unauthorizedSource, let own = machine(of: slot), own != source {
+        if let source = renewal.unauthorizedSource, !mayRenew(slot, withoutRightFrom: source) {
             return .notFound()
         }
         let isForeign = renewal.check == nil && isForeign(renewal.channel, to: slot)
         // The client registers again, and so takes the place of a dead instance with its name.
-        if isForeign, isDead(slot) { return .notFound() }
+        if isForeign, isDead(slot, at: step.now) { return .notFound() }
         if let check = renewal.check {
             noteHeartbeat(of: slot, check: Int(check), in: &step)
         } else {
-            noteHeartbeat(of: slot, age: .zero, from: renewal.sender, in: &step)
+            let source: Heard.Source =
+                isForeign ? .otherMachine : renewal.sender.isClient ? .provider : .olderPeer
+            noteHeartbeat(of: slot, by: source, from: renewal.sender, in: &step)
         }
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         if isForeign {
-            suspectCrash(of: slot, at: step.now)
+            crashes.suspectForOtherMachine(registry[slot], at: slot, openPorts[slot], now: step.now)
         } else if let channel = renewal.channel {
             watchPorts(of: slot, on: channel, at: step.now)
         }
@@ -57,25 +59,59 @@ extension Node {
         leases.stability.noteHorizons(cluster.horizons(at: now))
     }
 
-    /// The client has renewed `age` ago, here or at a peer.
+    /// Takes a heartbeat that was sent `age` ago, and passes it on if it is news.
+    @inline(__always)
     mutating func noteHeartbeat(
-        of slot: Slot, age: TimeSpan, from sender: Sender, in step: inout Step
+        of slot: Slot, by source: Heard.Source, age: TimeSpan = .zero, from sender: Sender,
+        in step: inout Step
     ) {
-        let (age, known) = (step.aged(age), leases.heartbeats.age(of: slot, at: step.now))
-        guard age < known else { return }
-        registry.renew(slot, wall: step.wall - age)
-        // The store has the time of a heartbeat that was this old, or that is a machine's.
-        if known >= settings.overdueAfter || leases.isOverdue(slot)
-            || leases.isPermanent(slot) && registry[slot].key.isOfMachine
-        {
-            let isInTime = age < min(settings.overdueAfter, leases.overdueAfter(of: slot))
-            if !store.noteHeartbeat(of: slot, isInTime: isInTime) { registry.markUnsaved(slot) }
-        }
-        leases.renew(slot, at: step.now - age, isHere: sender.isClient)
-        noteSignOfLife(of: slot, isHere: sender.isClient, in: &step)
+        let known = leases.heartbeats.age(of: slot, at: step.now)
+        guard hear(Heard(source, age: step.aged(age)), of: slot, in: &step) else { return }
         // The checking node of a TTL may be in another zone, and waits only half a second.
         let slack = checks.hasTTL(slot) ? .zero : leases.overdueAfter(of: slot) - known
         cluster.replicateRenewal(of: slot, from: sender, slack: slack, at: step.now)
+    }
+
+    /// The only function that gives or prolongs a lease. Returns whether it has prolonged one.
+    @discardableResult
+    mutating func hear(_ heard: Heard, of slot: Slot, in step: inout Step) -> Bool {
+        guard leases.heartbeats[slot].isTracked else {
+            if slot != own.slot, !leases.isPermanent(slot) { grantLease(to: slot, heard, in: step) }
+            return false
+        }
+        let (age, known) = (heard.age, leases.heartbeats.age(of: slot, at: step.now))
+        if age < known {
+            registry.renew(slot, wall: step.wall - age)
+            // The store has the time of a heartbeat that was this old, or that is a machine's.
+            if known >= settings.overdueAfter || leases.isOverdue(slot)
+                || leases.isPermanent(slot) && registry[slot].key.isOfMachine
+            {
+                let isInTime = age < min(settings.overdueAfter, leases.overdueAfter(of: slot))
+                if !store.noteHeartbeat(of: slot, isInTime: isInTime) { registry.markUnsaved(slot) }
+            }
+        }
+        leases.renew(slot, at: step.now - age, by: heard.source)
+        if age < known { noteSignOfLife(of: slot, in: &step) }
+        if !crashes.reports.isEmpty { reviewCrash(of: slot, after: heard, in: &step) }
+        return age < known
+    }
+
+    private mutating func grantLease(to slot: Slot, _ heard: Heard, in step: borrowing Step) {
+        let instance = registry[slot]
+        // An instance that starts in the future has the time of a clock that is ahead.
+        let isAhead = instance.upSince > step.wall + 2 * TimeSpan.second
+        // A new registration arrives within a second, so the provider of an older one has renewed.
+        leases.grant(
+            slot, of: instance.key, instance.declared, at: step.now - heard.age, by: heard.source,
+            hasRenewed: heard.age >= TimeSpan.second, claim: isAhead ? .nothing : .addressOrPlace)
+        if instance.key.isOfNode { updateUncounted(slot) }
+    }
+
+    /// Called when a lease is new, and when its instance crashes or recovers.
+    mutating func updateUncounted(_ slot: Slot) {
+        if leases.isPermanent(slot) { return }
+        let ofNode: UncountedReason? = registry[slot].key.isOfNode ? .node : nil
+        leases.setUncounted(crash(of: slot) == nil ? ofNode : .crashed, of: slot)
     }
 
     /// The client has renewed one check here. Of several TTLs each has its own clock, and those
@@ -83,9 +119,9 @@ extension Node {
     mutating func noteHeartbeat(of slot: Slot, check: Int, in step: inout Step) {
         guard registry[slot].declared.checks.count(where: { $0.kind == .ttl }) > 1,
             check < Declarations.checksMax, leases.isPermanent(slot)
-        else { return noteHeartbeat(of: slot, age: .zero, from: .client, in: &step) }
+        else { return noteHeartbeat(of: slot, by: .provider, from: .client, in: &step) }
         guard leases.renew(slot, check: check, at: step.now) else { return }
-        noteSignOfLife(of: slot, isHere: true, in: &step)
+        noteSignOfLife(of: slot, in: &step)
         cluster.replicateRenewal(of: slot, at: step.now)
     }
 
@@ -95,7 +131,7 @@ extension Node {
         for case (let check, let age?) in ages.prefix(Declarations.checksMax).enumerated() {
             isNews = leases.renew(slot, check: check, at: step.now - max(.zero, age)) || isNews
         }
-        if isNews { noteSignOfLife(of: slot, isHere: false, in: &step) }
+        if isNews { noteSignOfLife(of: slot, in: &step) }
     }
 
     /// Removes instances whose lease has ended. `Leases` says which, and how many at once.
@@ -116,7 +152,9 @@ extension Node {
     private mutating func findOverdue(in step: inout Step) {
         let now = step.now
         noteHorizons(at: now)
-        leases.check(at: now, notes: &step.effects)
+        leases.check(at: now, notes: &step.effects) { [slots = registry.slots] in
+            slots[Int($0)].instance?.machineHash ?? 0
+        }
         // A start must not take these for alive.
         for slot in leases.newlyQuiet + leases.newlyOverdue where !store.presumesAlive(slot) {
             registry.markUnsaved(slot)
@@ -125,6 +163,8 @@ extension Node {
         cluster.queryRenewals(of: leases.newlyOverdue, leases, at: now)
         for slot in leases.newlyOverdue {
             leases.noteOverdue(registry[slot].key, at: slot)
+            // Beside a made-up time, any instance that has registered since would look newer.
+            if leases.heartbeats.isPresumed(slot) { continue }
             let lastHeard = leases.heartbeats[slot].time
             successors.noteOverdue(registry[slot], at: slot, lastHeard: lastHeard, now: now)
         }
@@ -136,7 +176,7 @@ extension Node {
         let isReplaced = leases[slot].uncounted == .replaced
         step.record(
             .evicted, key, version: version,
-            origin: leases.heartbeats[slot].isHere ? own.origin : [],
+            origin: leases.heartbeats[slot].isDirect ? own.origin : [],
             age: leases.heartbeats.age(of: slot, at: now),
             text: isReplaced ? Array("a newer instance has replaced it".utf8) : [])
         let keepsRecord =
@@ -144,5 +184,14 @@ extension Node {
         let last = keepsRecord ? records.record(at: slot, now).unmarked : nil
         remove(slot, cancelled: nil, in: &step)
         removals.addEviction(key, version: version, last: last, at: now)
+    }
+}
+
+extension Instance {
+    /// Tells machines apart, by the host of the first address.
+    fileprivate var machineHash: UInt64 {
+        let address = content.addresses.first ?? key.packed
+        let host = URLParts(address).map { Array($0.host) } ?? address
+        return ByteHash.common.wide(host.span)
     }
 }

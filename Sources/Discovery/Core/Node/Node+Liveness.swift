@@ -77,13 +77,10 @@ extension Node {
 
     // MARK: The ports of instances with a lease
 
-    /// The nodes probe a port that once accepted for as long as heartbeats are overdue. A heartbeat
-    /// from before a refusal, which a peer may pass on late, does not end that refusal.
+    /// The nodes probe a port that once accepted for as long as heartbeats are overdue.
     private mutating func reviewPort(of slot: Slot, in step: inout Step) {
         let lateness = leases[slot].lateness
-        let isRefusing =
-            checks.port(of: slot)?.refusal?.reported ?? .min > leases.heartbeats[slot].time
-        if lateness != .timely || isRefusing, crashes.reports[slot] == nil,
+        if lateness != .timely, crashes.reports.shown(of: slot) == nil,
             registry[slot].declared.checksToRun.isEmpty, let port = openPorts[slot]
         {
             checks.watchPort(

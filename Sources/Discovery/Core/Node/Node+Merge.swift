@@ -20,6 +20,9 @@ extension Node {
         let isRegistration = slot.map { registry[$0].registered } != state.registered
         defer {
             mergePort(of: record, state, isNew: slot == nil, in: &step)
+            if let crash = state.crash {
+                _ = merge(crash, in: record, isNew: slot == nil, in: &step)
+            }
             mergeStart(of: record.key, state, at: slot, in: &step)
             if isRegistration { removeMovedServices(shownBy: record.key, state.content, in: &step) }
         }
@@ -104,7 +107,7 @@ extension Node {
         case .evicted: return slot.map { mergeEviction(record, $0, in: &step) } ?? .same
         case .instance(let state): return mergeInstance(record, state, slot, in: &step)
         case .rule(let rule): return mergeRule(record, rule, in: &step)
-        case .critical(let reason): return mergeCrash(record, reason, in: &step)
+        case .crash(let report): return merge(report, in: record, isNew: false, in: &step)
         }
     }
 
@@ -234,16 +237,14 @@ extension Node {
             if let merged = reinstate(record, in: &step) { return merged }
             spec = settings.spec(of: record.key, state)
         }
-        if let rejection = put(record, state, spec, in: &step) {
+        if let rejection = put(record, state, spec, Heard(in: record), in: &step) {
             if case .refused(.overloaded, let message) = rejection {
                 step.log(.limitReached(message))
             }
             return .refused(rejection)
         }
         // The peers have ignored the heartbeats that this node sent with its older version.
-        if let slot, leases.heartbeats[slot].isHere,
-            leases.heartbeats.age(of: slot, at: step.now) < record.age
-        {
+        if let slot, leases.heartbeats[slot].called > step.now - record.age {
             cluster.replicateRenewal(of: slot, at: step.now)
         }
         return .taken
@@ -278,7 +279,7 @@ extension Node {
             return rebased
         }
         guard var last = removals.lastRecord(of: record.key, at: now) else { return nil }
-        last.age = record.age
+        (last.age, last.isAgeEstimated) = (record.age, record.isAgeEstimated)
         guard last.version > record.version else { return record.rebased(on: last, settings) }
         return last
     }
@@ -287,7 +288,8 @@ extension Node {
     private mutating func reinstate(_ record: Record, in step: inout Step) -> Merged? {
         guard let state = record.state else { return nil }
         let spec = settings.spec(of: record.key, state)
-        guard put(record, state, spec, in: &step) == nil, let slot = registry.find(record.key)
+        guard put(record, state, spec, Heard(in: record), in: &step) == nil,
+            let slot = registry.find(record.key)
         else {
             return nil
         }

@@ -143,7 +143,7 @@ extension Node {
             guard let slot = registry.find(key), registry[slot].version == renewal.version else {
                 continue
             }
-            noteHeartbeat(of: slot, age: heard.age, from: sent.sender, in: &step)
+            noteHeartbeat(of: slot, by: .peer, age: heard.age, from: sent.sender, in: &step)
         }
         for record in reply.newer.prefix(sent.records.count + sent.renewals.count) {
             switch mergeAndPassOn(record, from: sent.sender, in: &step) {
@@ -183,7 +183,7 @@ extension Node {
         for (index, renewal) in changes.renewals.enumerated() {
             if let digest = renewal.digest {
                 if let slot = registry.find(digest: digest) {
-                    _ = take(renewal, of: slot, from: changes.sender, in: &step)
+                    _ = take(renewal, of: slot, in: changes, in: &step)
                 } else {
                     reply.wanted.append(UInt32(index))
                 }
@@ -206,7 +206,7 @@ extension Node {
                     continue
                 }
             }
-            if let age = take(renewal, of: slot, from: changes.sender, in: &step) {
+            if let age = take(renewal, of: slot, in: changes, in: &step) {
                 reply.heard.append(ChangesReply.Heard(renewal: UInt32(index), age: age))
             }
             // Only the record has the heartbeats of TTL checks that are renewed one by one.
@@ -223,16 +223,19 @@ extension Node {
     /// renews nothing: nodes that query each other would keep dead instances alive.
     @inline(__always)
     private mutating func take(
-        _ renewal: Changes.Renewal, of slot: Slot, from sender: Sender, in step: inout Step
+        _ renewal: Changes.Renewal, of slot: Slot, in changes: borrowing Changes,
+        in step: inout Step
     ) -> TimeSpan? {
         let overdueAfter = leases.overdueAfter(of: slot)
         guard renewal.age < min(overdueAfter, Changes.Renewal.ageMax) else {
-            let age = leases.heartbeats.age(of: slot, at: step.now)
+            let last = leases.heartbeats[slot]
             // A heartbeat looks later with each hop that it travels, which would prolong a TTL.
-            let isFit = renewal.age < Changes.Renewal.ageMax || leases.heartbeats[slot].isHere
-            return age < overdueAfter && isFit ? age : nil
+            let time = renewal.age < Changes.Renewal.ageMax ? last.time : last.called
+            let isFit = time > step.now - overdueAfter && !leases.heartbeats.isPresumed(slot)
+            return isFit ? step.now - time : nil
         }
-        noteHeartbeat(of: slot, age: renewal.age, from: sender, in: &step)
+        let source: Heard.Source = changes.endsCrashReports ? .peer : .olderPeer
+        noteHeartbeat(of: slot, by: source, age: renewal.age, from: changes.sender, in: &step)
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         return nil
     }
@@ -250,7 +253,8 @@ extension Node {
             cluster.replicate([record.key], from: sender, at: step.now)
             // The record also has the age of the last heartbeat, which may be a later one.
             if record.state != nil, let slot = registry.find(record.key) {
-                noteHeartbeat(of: slot, age: record.age, from: sender, in: &step)
+                let source = Heard(in: record).source
+                noteHeartbeat(of: slot, by: source, age: record.age, from: sender, in: &step)
             }
         case .same, .stale, .refused: break
         }

@@ -1,12 +1,13 @@
 /// Stores a newer version of an instance, from a client, a peer or the store, and puts what it
 /// declares into effect.
 extension Node {
-    /// Returns a rejection if a limit is reached.
+    /// Returns a rejection if a limit is reached. `heard`: what the write shows of the provider.
     mutating func put(
-        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, in step: inout Step
+        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ heard: Heard,
+        in step: inout Step
     ) -> Outcome? {
         guard let slot = registry.find(record.key) else {
-            return add(record, state, spec, in: &step)
+            return add(record, state, spec, heard, in: &step)
         }
         if spec.content.packed.count > registry[slot].content.packed.count,
             let rejection = rejectForMemory(in: &step)
@@ -14,10 +15,8 @@ extension Node {
             return rejection
         }
         replace(slot, record, state, spec, in: &step)
-        let isHere = record.origin == own.origin
-        leases.renew(slot, at: step.now - record.age, isHere: isHere)
+        hear(heard, of: slot, in: &step)
         placeLease(of: slot)
-        noteSignOfLife(of: slot, isHere: isHere, in: &step)
         // A peer that has restarted registers the same content in a newer version. Consumers see
         // no change, but this node may call it again at once.
         noteChange(of: registry.app(of: slot))
@@ -25,7 +24,8 @@ extension Node {
     }
 
     private mutating func add(
-        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, in step: inout Step
+        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ heard: Heard,
+        in step: inout Step
     ) -> Outcome? {
         let key = record.key
         let packed = key.packed.span
@@ -45,15 +45,8 @@ extension Node {
             noteEndOfPermanence(in: cancel.version, at: step.now)
         }
         removals.forget(key)
-        // An instance that starts in the future has the time of a clock that is ahead.
-        let isAhead = state.upSince > step.wall + 2 * TimeSpan.second
-        // A fresh register arrives within a second, so the client of an older record has renewed.
-        leases.grant(
-            slot, of: key, spec.declared, at: step.now - record.age,
-            hasRenewed: record.age >= TimeSpan.second, isHere: record.origin == own.origin,
-            claim: isAhead ? .nothing : .addressOrPlace)
+        hear(heard, of: slot, in: &step)
         placeLease(of: slot)
-        if key.isOfNode { leases.setUncounted(.node, of: slot) }
         if !spec.declaresNothing {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
         }
@@ -84,8 +77,10 @@ extension Node {
         let hasNewLease =
             before.lifetime != declared.lifetime
             || before.renewalInterval != declared.renewalInterval
-        if isNewProcess || hasNewLease || !old.content.hasSameAddresses(as: spec.content) {
-            dropReport(on: slot, in: &step)
+        let isSameProcess = !isNewProcess && old.content.hasSameAddresses(as: spec.content)
+        let crash = isSameProcess ? self.crash(of: slot) : nil
+        if !isSameProcess || (before.lifetime == .permanent) != (declared.lifetime == .permanent) {
+            hold(nil, on: slot, in: &step)
             forgetPorts(of: slot)
         }
         let hasNewChecks = before.checksToRun != declared.checksToRun
@@ -94,7 +89,10 @@ extension Node {
         if before.lifetime == .permanent, declared.lifetime != .permanent {
             noteEndOfPermanence(in: record.version, at: step.now)
         }
-        if hasNewLease { leases.regrant(slot, of: old.key, declared, at: step.now) }
+        if hasNewLease {
+            leases.regrant(slot, of: old.key, declared, at: step.now)
+            updateUncounted(slot)
+        }
         if hasNewChecks {
             let mapping = CheckMapping(from: before.checksToRun, to: declared.checksToRun)
             checks.change(slot, to: declared.checksToRun, by: mapping, in: &step)
@@ -109,7 +107,10 @@ extension Node {
         registry.setActionVersions(state.actionVersions, of: slot)
         commit(.write(record, state, spec, servingSince: start), to: slot, in: &step)
         if isNewProcess { noteRegistration(of: slot, in: step) }
-        if hasNewLease || hasNewChecks { regrade(slot, in: &step) }
+        guard hasNewLease || hasNewChecks else { return }
+        // The update may have replaced the part that held the crash report.
+        if let crash { note(.refuses(crash.reason), of: slot, in: &step) }
+        regrade(slot, in: &step)
     }
 
     // MARK: Limits

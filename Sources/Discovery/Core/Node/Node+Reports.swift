@@ -103,7 +103,7 @@ extension Node {
         var liveness = registry.traffic.unhealthyCounts
         liveness.add(instanceCount - liveness.values.reduce(0, +), to: .healthy)
         return checks.report(
-            crashed: crashes.reports.unorderedSlots, permanent: leases.permanents.count,
+            crashed: crashes.reports.shownSlots, permanent: leases.permanents.count,
             liveness: liveness)
     }
 
@@ -177,7 +177,7 @@ extension Node {
         for slot in registry.allSlots {
             let (conditions, entry) = (registry[slot].conditions, checks.entries.entry(of: slot))
             precondition(
-                conditions.crash == crashes.reports[slot]?.failure
+                conditions.crash == crashes.reports.shown(of: slot)
                     && conditions.check?.state ?? .passing == entry?.state ?? .passing
                     && conditions.isSuperseded == registry.isSuperseded(slot)
                     && conditions.machine

@@ -78,12 +78,13 @@ extension Node {
         if old == nil, isReturning(key, state.content, at: step.now) { state.servingSince = .epoch }
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
         if registration.basis != nil, let stored { amend(stored, with: &state) }
+        if registration.isInPlace, let old { state.registered = old.registered }
         let hasActions = mayDeclare || !actions.isEmpty
         if hasActions, !keepActions(actions, in: &state, of: registration, version: version) {
             return .refused(.invalid, "the metadata leaves no room for a maintenance or override")
         }
         // Scripts and importers repeat the registrations of permanent instances at any time.
-        if let stored, let old, registration.basis == nil,
+        if let stored, let old, !registration.isUpdate,
             registration.isFromProcess || !leases.isPermanent(stored), old.isRestarted(by: state)
         {
             state.servingSince = step.wall
@@ -96,20 +97,21 @@ extension Node {
             && old?.content.value(for: run) != state.content.value(for: run)
         let passed =
             mayDeclare && !isOtherProgram ? stored.map { checks.entries.passedChecks(of: $0) } : nil
-        var record = Record(key: key, version: version, kind: .instance(state), origin: own.origin)
-        if registration.keepsExpiredTTL, let stored,
-            checks.entries.entry(of: stored)?.hasExpiredTTL(leases.heartbeats, at: step.now) == true
-        {
-            record.age = leases.heartbeats.age(of: stored, at: step.now)
-        }
+        let heard =
+            stored.map { signOfLife(in: registration, spec, of: $0, at: step.now) }
+            ?? Heard(.provider)
+        let record = Record(
+            key: key, version: version, kind: .instance(state), origin: own.origin, age: heard.age)
         let succeedsCopy = mayDeclare && registry.hasServingCopy(of: key, state.content)
         let invalid = mayDeclare ? rejection(of: spec.declared, state) : nil
-        if let rejection = invalid ?? put(record, state, spec, in: &step) {
+        if let rejection = invalid ?? put(record, state, spec, heard, in: &step) {
             step.recordRejection(rejection, of: key, version: version)
             return rejection
         }
         guard let slot = stored ?? registry.find(key) else { return nil }
-        if let channel = registration.channel { watchPorts(of: slot, on: channel, at: step.now) }
+        if heard.source == .provider, let channel = registration.channel {
+            watchPorts(of: slot, on: channel, at: step.now)
+        }
         if mayDeclare {
             if !succeedsCopy { checks.holdUntilFirstPass(of: slot, except: passed, in: &step) }
             carryOutCheckActions(in: &step)
@@ -121,6 +123,22 @@ extension Node {
             carryOutCheckActions(in: &step)
         }
         return nil
+    }
+
+    /// An update is no heartbeat. It only starts the clock of a TTL that it adds.
+    private mutating func signOfLife(
+        in registration: Registration, _ spec: InstanceSpec, of slot: Slot, at now: Instant
+    ) -> Heard {
+        let nothing = Heard(.record, age: Record.noHeartbeat)
+        if registration.keepsExpiredTTL,
+            checks.entries.entry(of: slot)?.hasExpiredTTL(leases.heartbeats, at: now) == true
+        {
+            return nothing
+        }
+        guard registration.isUpdate else { return Heard(.provider) }
+        let old = registry[slot].declared.checks
+        let addsTTL = spec.declared.checks.contains { $0.kind == .ttl && !old.contains($0) }
+        return addsTTL ? Heard(.presumed) : nothing
     }
 
     /// A client's registration as nodes keep it: without what a node has added to a list.

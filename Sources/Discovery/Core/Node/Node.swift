@@ -265,7 +265,8 @@ package struct Node {
     @inline(__always)
     var records: RecordSource {
         RecordSource(
-            registry: registry, leases: leases, crashReports: crashes.reports,
-            stored: StoredRecords(registry, leases.heartbeats, checks.entries, openPorts, removals))
+            registry: registry, leases: leases,
+            stored: StoredRecords(
+                registry, leases.heartbeats, checks.entries, openPorts, crashes.reports, removals))
     }
 }

@@ -8,6 +8,7 @@ extension Step {
         case .write(let record, _, let spec, _):
             if !old.holdsSame(spec.content, spec.status) { recordWrite(record, from: old, to: new) }
         case .crash(let crash?):
+            guard old.conditions.crash == nil else { return }
             record(
                 .critical, key, version: new.version, origin: crash.observer,
                 text: crash.reason.text, at: crash.since.time)

@@ -36,12 +36,14 @@ extension Transaction {
     func record(at index: Int, overdueAfter: TimeSpan, wall: WallTime) -> Record? {
         let (row, away) = (rows[index], wall - time)
         guard var record = row.record else { return nil }
-        record.isAgeEstimated = row.key.isRule
+        if row.key.isRule || row.heard == nil || away < .zero { record.isAgeEstimated = true }
         // The row was written at some time before the node went away.
         if var state = record.state,
             state.health != nil || state.timeoutReport != nil || !state.heartbeatAges.isEmpty
+                || state.crash != nil
         {
             (state.healthAge, state.heartbeatAges) = (TimeSpan.day, [])
+            state.crash?.age = max(.zero, away)
             if let report = state.timeoutReport {
                 let age = wall - report.health.since.time
                 state.timeoutReport?.age = max(report.age, age)

@@ -5,17 +5,17 @@
 struct RecordSource {
     let registry: Registry
     let leases: Leases
-    let crashReports: CrashReports
     let stored: StoredRecords
 
     var checks: CheckTable { stored.checks }
+    var crashReports: CrashReports { stored.crashReports }
     var removals: Removals { stored.removals }
 
     /// Nil if the node knows nothing of the key, or only of an eviction.
     func record(of key: InstanceKey, at now: Instant) -> Record? {
         if key.isRule { return registry.traffic.rules[key]?.record(at: now) }
         if key.isHealth {
-            return registry.find(key.instance).map {
+            return registry.find(key.instance).flatMap {
                 crashReports.record(on: registry[$0], at: $0, now: now)
             }
         }
@@ -48,7 +48,7 @@ struct RecordSource {
     /// Whether the instance has an open port that this node is to tell a new peer of, because its
     /// heartbeats come here, or nowhere.
     func tellsOfPort(_ slot: Slot) -> Bool {
-        stored.openPorts.holds(slot) && (leases.heartbeats[slot].isHere || leases.isOverdue(slot))
+        stored.openPorts.holds(slot) && (leases.heartbeats[slot].isDirect || leases.isOverdue(slot))
     }
 
     /// Whether a TTL check of the instance passes by its last heartbeat.

@@ -11,17 +11,18 @@ struct StoredRecords: Sendable {
     let heartbeats: Heartbeats
     let checks: CheckTable
     let openPorts: OpenPorts
+    let crashReports: CrashReports
     let removals: Removals
 
     @inline(__always)
     init(
         _ registry: borrowing Registry, _ heartbeats: Heartbeats, _ checks: CheckTable,
-        _ openPorts: OpenPorts, _ removals: Removals
+        _ openPorts: OpenPorts, _ crashReports: CrashReports, _ removals: Removals
     ) {
         (slots, origins, rules) = (registry.slots, registry.origins, registry.traffic.rules)
         (amendments, actionVersions) = (registry.amendments, registry.actionVersions)
         (self.heartbeats, self.checks) = (heartbeats, checks)
-        (self.openPorts, self.removals) = (openPorts, removals)
+        (self.openPorts, self.crashReports, self.removals) = (openPorts, crashReports, removals)
     }
 
     /// `hasOtherUp`: whether another instance of the app takes traffic; only peers need to know.
@@ -38,9 +39,12 @@ struct StoredRecords: Sendable {
         }
         state.openPort = openPorts[slot]
         state.heartbeatAges = heartbeats.checkAges(of: slot, at: now)
-        return Record(
+        state.crash = crashReports.report(on: instance, at: slot, now: now)
+        var record = Record(
             key: instance.key, version: instance.version, kind: .instance(state),
             origin: origins[instance.origin], age: heartbeats.age(of: slot, at: now))
+        record.isAgeEstimated = heartbeats.isPresumed(slot)
+        return record
     }
 
     /// The record of a key that has no instance: a rule, or the tombstone of a removal.

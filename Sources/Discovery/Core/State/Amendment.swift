@@ -50,9 +50,9 @@ extension Record {
         _ = state.setActions(actions, clientStatus: status, settings)
         merged.add(keys: amendment.keys, hasStatus: amendment.hasStatus)
         state.amendment = merged
-        return Record(
-            key: key, version: max(version, held.version).next,
-            kind: .instance(state),
-            origin: held.origin, age: min(age, held.age))
+        var rebased = age < held.age ? self : held
+        (rebased.version, rebased.kind) = (max(version, held.version).next, .instance(state))
+        rebased.origin = held.origin
+        return rebased
     }
 }

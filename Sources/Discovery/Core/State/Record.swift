@@ -10,9 +10,8 @@ package struct Record: Equatable, Sendable {
         case cancelled
         /// The instance did not renew for a whole lease, as far as the sender knows.
         case evicted
-        /// The key is an `InstanceKey.health`, the version that of the instance, and the origin the
-        /// node that has seen the crash. Without a reason, it withdraws the report.
-        case critical(reason: Reason)
+        /// The key is an `InstanceKey.health`, and the version that of the instance.
+        indirect case crash(CrashReport)
         /// The key is that of its `OperatorRule.Subject`.
         indirect case rule(OperatorRule)
     }
@@ -38,8 +37,9 @@ package struct Record: Equatable, Sendable {
         /// How long ago `health` was first reported.
         package var healthAge: TimeSpan = .zero
         package var timeoutReport: TimeoutReport?
-        /// In no digest.
+        /// Both are in no digest of an instance.
         package var openPort: OpenPort?
+        package var crash: CrashReport?
         package var amendment: Amendment?
         /// Nil if the record has come through a node that keeps none.
         package var actionVersions: ActionVersions?
@@ -67,6 +67,7 @@ package struct Record: Equatable, Sendable {
         fileprivate var sizeEstimate: Int {
             content.packed.count + checkHeaders.byteCount + (openPort?.source.count ?? 0)
                 + (health?.sizeEstimate ?? 0) + (timeoutReport?.health.sizeEstimate ?? 0)
+                + (crash?.health.sizeEstimate ?? 0)
                 + (amendment?.keys.reduce(12) { $0 + $1.count + 2 } ?? 0)
         }
     }
@@ -85,7 +86,7 @@ package struct Record: Equatable, Sendable {
     package static let noHeartbeat = TimeSpan.day
     /// Whether this is the deregistration of a permanent instance, which is remembered for longer.
     package var isLasting = false
-    /// For a drain or a traffic rule: whether `age` is only an estimate; see `Beginning`.
+    /// Whether `age` is only an estimate; see `Beginning` and `Heard.Source.presumed`.
     package var isAgeEstimated = false
     /// For an eviction in the store: the instance as it was last written.
     package var last: Last?
@@ -152,7 +153,7 @@ extension Record {
         switch kind {
         case .instance(let state): content = Instance.hash(key, state.content, state.status)
         case .rule(let rule): content = ByteHash.join(key.digest, rule.digest(isDrain: key.isDrain))
-        case .cancelled, .evicted, .critical: return 0
+        case .cancelled, .evicted, .crash: return 0
         }
         return ByteHash.join(content, UInt64(bitPattern: version.rawValue))
     }

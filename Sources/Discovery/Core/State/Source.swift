@@ -14,16 +14,18 @@ struct Source: Equatable {
 
     init(_ source: Channel.Address, at node: [UInt8]) {
         let (high, low) = source
-        let isLocal =
-            high == 0
-            ? low == 1 || low >> 24 == 0xFF_FF7F || low >> 16 == 0xFFFF_A9FE : high >> 54 == 0x3FA
+        let isLinkLocal = high == 0 ? low >> 16 == 0xFFFF_A9FE : high >> 54 == 0x3FA
         let address = [high, low].flatMap { half in
             (0..<8).map { UInt8(truncatingIfNeeded: half >> (56 - 8 * $0)) }
         }
-        bytes = isLocal ? address + node : address
+        bytes = isLinkLocal || Self.isLoopback(source) ? address + node : address
     }
 
     static let unknown = Source(bytes: [])
+
+    static func isLoopback(_ address: Channel.Address) -> Bool {
+        address.high == 0 && (address.low == 1 || address.low >> 24 == 0xFF_FF7F)
+    }
 
     /// The address in the first 16 of these bytes; 0 if there are none.
     static func halves(of bytes: [UInt8]) -> Channel.Address {

@@ -84,7 +84,9 @@ extension Node {
         var rule = registry[slot].exclusion
         switch change {
         case .write, .check: return change.news?.since.time
-        case .crash: return registry.slots[Int(slot)].renewed
+        case .crash:
+            let end = crashes.reports.latest(of: slot)?.health.since.time
+            return end ?? registry.slots[Int(slot)].renewed
         case .drain: rule = registry[slot].key.drain
         case .exclusion: break
         default: return nil

@@ -94,7 +94,7 @@ enum Signature {
                 case .instance: "has"
                 case .cancelled: "cancelled"
                 case .evicted: "evicted"
-                case .critical: "critical"
+                case .crash: "critical"
                 case .rule(let drain) where record.key.isDrain:
                     drain.isEnd ? "undrained" : "drained"
                 case .rule(let rule): rule.isEnd ? "ended" : "set"

@@ -98,12 +98,14 @@ package struct ExchangeReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> Changes {
         var (message, changes) = (message, Changes(isSameZone: false))
+        changes.endsCrashReports = false
         while let (field, value) = try message.next(Schema.Changes.self, bytes) {
             switch field {
             case .isSameZone: changes.isSameZone = try value.flag()
             case .renewals: try readRenewal(value.reader(), bytes, into: &changes)
             case .records: try readRecord(value.reader(), bytes, into: &changes.records)
             case .digestRenewals: try readDigests(value.reader(), bytes, into: &changes)
+            case .endsCrashReports: changes.endsCrashReports = try value.flag()
             case .asksForPast: changes.asksForPast = try value.flag()
             }
         }

@@ -89,6 +89,7 @@ package enum ExchangeWriter {
         out.reserveCapacity(
             out.count + changes.bytes.count + (changes.renewals.count + 1) * renewalBytesMax)
         out.append(Schema.Changes.isSameZone, flag: changes.isSameZone)
+        out.append(Schema.Changes.endsCrashReports, flag: changes.endsCrashReports)
         var rest = changes.renewals[...]
         while let renewal = rest.first {
             guard renewal.digest == nil else {

@@ -35,7 +35,7 @@ enum RecordReader {
             case .drain: (kind, isDrain) = (.rule(try drain(value.reader(), bytes)), true)
             case .trafficRule:
                 (kind, isDrain) = (.rule(try TrafficRuleCoding.rule(value.reader(), bytes)), false)
-            case .critical: kind = try critical(value.reader(), bytes)
+            case .crash: kind = .crash(try crash(value.reader(), bytes))
             }
         }
         guard let kind else {
@@ -47,7 +47,10 @@ enum RecordReader {
         record.isAgeEstimated = isAgeEstimated
         record.isLasting = isLasting && kind == .cancelled
         if kind == .evicted { record.last = last }
-        if case .critical = kind { record.key = record.key.health }
+        if case .crash(var report) = kind {
+            (report.health.observer, report.age) = (record.origin, record.age)
+            (record.key, record.kind) = (record.key.health, .crash(report))
+        }
         if case .rule = kind {
             record.key = isDrain ? record.key.drain : record.key.trafficRule
             if OperatorRule.Subject(record.key) == nil { return .unknownKind }
@@ -96,7 +99,7 @@ enum RecordReader {
         var (registered, upSince, healthAge) = (WallTime.epoch, WallTime.epoch, TimeSpan.zero)
         var (report, amendment): (TimeoutReport?, Amendment?) = (nil, nil)
         var (actions, ages, port): (ActionVersions?, [TimeSpan], OpenPort?) = (nil, [], nil)
-        var servingSince: WallTime?
+        var (servingSince, crash): (WallTime?, CrashReport?) = (nil, nil)
         while let (field, value) = try message.next(Schema.Instance.self, bytes) {
             switch field {
             case .status: number = try value.varint(UInt8.self)
@@ -109,6 +112,7 @@ enum RecordReader {
             case .healthAge: healthAge = try value.duration()
             case .timeoutReport: report = try Self.timeoutReport(value.reader(), bytes)
             case .openPort: port = try openPort(value.reader(), bytes)
+            case .crash: crash = try Self.crash(value.reader(), bytes)
             case .amendment: amendment = try Self.amendment(value.reader(), bytes)
             case .actions: actions = try actionVersions(value.reader(), bytes)
             case .heartbeats: (sharedAge, ages) = try heartbeats(value.reader(), bytes)
@@ -126,6 +130,7 @@ enum RecordReader {
         (state.health, state.checkHeaders, state.servingSince) = (health, headers, servingSince)
         (state.healthAge, state.timeoutReport, state.openPort) = (healthAge, report, port)
         (state.amendment, state.actionVersions, state.heartbeatAges) = (amendment, actions, ages)
+        state.crash = crash
         return state
     }
 
@@ -313,16 +318,24 @@ enum RecordReader {
             reason: try text(reason, bytes), author: try text(author, bytes))
     }
 
-    private static func critical(
+    private static func crash(
         _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> Record.Kind {
-        var (message, reason) = (message, 0..<0)
-        while let (field, value) = try message.next(Schema.Critical.self, bytes) {
+    ) throws(Rejection) -> CrashReport {
+        var (message, reason, observer) = (message, 0..<0, 0..<0)
+        var (version, registered, age) = (RecordVersion.zero, WallTime.epoch, TimeSpan.zero)
+        while let (field, value) = try message.next(Schema.Crash.self, bytes) {
             switch field {
             case .reason: reason = try value.range()
+            case .version: version = try value.version()
+            case .registered: registered = try value.wallTime()
+            case .observer: observer = try value.range()
+            case .age: age = try value.duration()
             }
         }
-        return .critical(reason: Reason(text: try text(reason, bytes)))
+        let health = Health(
+            reason.isEmpty ? .passing : .critical, reason: Reason(text: try text(reason, bytes)),
+            observer: try text(observer, bytes), since: version)
+        return CrashReport(health: health, registered: registered, age: age)
     }
 
     static func key(_ range: Range<Int>, _ bytes: Span<UInt8>) throws(Rejection) -> InstanceKey {

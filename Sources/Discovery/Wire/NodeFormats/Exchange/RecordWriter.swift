@@ -28,8 +28,7 @@ enum RecordWriter {
             out.append(Field.drain) { append(drain, to: &$0) }
         case .rule(let rule):
             out.append(Field.trafficRule) { TrafficRuleCoding.append(rule, to: &$0) }
-        case .critical(let reason):
-            out.append(Field.critical) { $0.append(Schema.Critical.reason, text: reason.text) }
+        case .crash(let report): out.append(Field.crash) { append(report, to: &$0) }
         }
     }
 
@@ -90,6 +89,16 @@ enum RecordWriter {
             out.append(Field.actions) { append(actions, to: &$0) }
         }
         if let start = state.servingSince { out.append(Field.servingSince, fixed64: start) }
+        if let report = state.crash { out.append(Field.crash) { append(report, to: &$0) } }
+    }
+
+    private static func append(_ report: CrashReport, to out: inout [UInt8]) {
+        typealias Field = Schema.Crash
+        out.append(Field.reason, text: report.health.reason.text)
+        out.append(Field.version, fixed64: report.health.since)
+        out.append(Field.registered, fixed64: report.registered)
+        out.append(Field.observer, text: report.health.observer)
+        out.append(Field.age, duration: report.age)
     }
 
     private static func append(_ versions: ActionVersions, to out: inout [UInt8]) {

@@ -39,6 +39,7 @@ package enum Schema {
         case digestRenewals = 4
         // 5 was the lineage of the sender's store.
         case asksForPast = 6
+        case endsCrashReports = 7
     }
 
     enum Renewal: UInt8, ProtobufField {
@@ -169,14 +170,20 @@ package enum Schema {
         case cancelled = 6
         case evicted = 7
         case drain = 8
-        case critical = 9
+        case crash = 9
         case trafficRule = 10
         case isAgeEstimated = 11
         // Stores of release 1.2 may have a flag with the number 12, which is skipped.
     }
 
-    enum Critical: UInt8, ProtobufField {
+    /// Without a reason, the report ends a crash. A node of 2.0 reads and writes only the reason,
+    /// and has observer and age in the `Record`.
+    enum Crash: UInt8, ProtobufField {
         case reason = 1
+        case version = 2
+        case registered = 3
+        case observer = 4
+        case age = 5
     }
 
     enum Instance: UInt8, ProtobufField {
@@ -196,6 +203,7 @@ package enum Schema {
         case heartbeats = 12
         case openPort = 13
         case servingSince = 14
+        case crash = 15
     }
 
     enum OpenPort: UInt8, ProtobufField {
