@@ -130,7 +130,7 @@ private func leases(slots: UInt32) -> Leases {
             detector.advance(registry, leases, work: 1_024, in: &now)
             guard case .probe(let probe)? = now.effects.first else { return .some(.none) }
             let found = detector.probed(probe.id, [result], leases, in: &now)
-            if case .crashed(_, let reason) = found { return reason } else { return nil }
+            if case .fact(.refuses(let reason), _) = found { return reason } else { return nil }
         }
         detector.watch(
             registry[0], at: 0, on: Channel(id: 1, source: (0, 1)), leases, now: instant(0))
@@ -160,7 +160,7 @@ private func leases(slots: UInt32) -> Leases {
         }
         var actions: [String] = []
         while let action = monitor.nextAction() {
-            if case .show(0, let health?, isPastRemoveAfter: false, _) = action {
+            if case .show(0, _) = action, let health = monitor.entries.entry(of: 0)?.shownHealth {
                 actions.append(String(decoding: health.markText, as: UTF8.self))
             } else {
                 actions.append(String("\(action)".prefix { $0 != "(" }))

@@ -4,8 +4,8 @@
 /// The table changes no instance. It queues `Action`s, which the node carries out.
 struct CheckTable {
     enum Action {
-        /// Consumers are to see this. `Health`: nil if the checks pass. `news`: for the event.
-        case show(Slot, Health?, isPastRemoveAfter: Bool, news: Health?)
+        /// The entry has changed in a way that consumers may see. `news`: for the event.
+        case show(Slot, news: Health?)
         /// An implicit check has found the port open or closed.
         case note(PortFact, Slot)
         /// The record of the instance has changed, although its version has not.
@@ -144,9 +144,7 @@ struct CheckTable {
         update(index, change)
         let entry = self[index]
         if entry.isOwnCheck, entry.hasFailed, !old.hasFailed { newlyFailed.append(entry.slot) }
-        let shown = entry.state == .passing ? nil : entry.health
-        let news = news(from: old, to: entry, in: step)
-        request(.show(entry.slot, shown, isPastRemoveAfter: entry.isPastRemoveAfter, news: news))
+        request(.show(entry.slot, news: news(from: old, to: entry, in: step)))
         if entry.states == old.states { return }
         let health = entry.health ?? Health(.passing, reason: .none, observer: [], since: .zero)
         step.log(.checksChanged(entry.key, health))
@@ -161,14 +159,14 @@ struct CheckTable {
         guard new.state != old.state || (new.probing == .fails && old.probing != .fails) else {
             return nil
         }
-        let shown = new.state == .passing ? nil : new.health
         let reason = new.health?.reason ?? .none
         if let report = new.accepted?.health, report != old.accepted?.health {
             return Health(new.state, reason: reason, observer: report.observer, since: report.since)
         }
         guard old.isOwnCheck, old.created != step.now else { return nil }
         return Health(
-            new.state, reason: reason, observer: shown?.observer ?? origin, since: step.version)
+            new.state, reason: reason, observer: new.shownHealth?.observer ?? origin,
+            since: step.version)
     }
 
     /// Takes what a registration has brought besides its content.

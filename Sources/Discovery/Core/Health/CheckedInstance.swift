@@ -90,6 +90,9 @@ struct CheckedInstance {
 
     var state: Health.State { max(acceptedState, timeout?.health.state ?? .passing) }
 
+    /// Nil while the checks pass.
+    var shownHealth: Health? { state == .passing ? nil : health }
+
     /// What consumers are shown of each check.
     var states: [Health.State] {
         let health = health

@@ -181,9 +181,7 @@ struct HealthMonitor {
     ) {
         guard let old = table.entry(of: slot) else { return }
         forget(slot)
-        guard !checks.isEmpty else {
-            return table.request(.show(slot, nil, isPastRemoveAfter: false, news: nil))
-        }
+        guard !checks.isEmpty else { return table.request(.show(slot, news: nil)) }
         let index = table.insert(checks, after: old, by: mapping, in: &step)
         if table[index].timeout != nil || table[index].hasUnconfirmedReport {
             indirect.suspect(index, at: step.now)

@@ -21,10 +21,14 @@ extension Node {
     mutating func carryOutCheckActions(in step: inout Step) {
         while let action = checks.nextAction() {
             switch action {
-            case .show(let slot, let health, let isPastRemoveAfter, let news):
-                commit(
-                    .check(health, isPastRemoveAfter: isPastRemoveAfter, news: news), to: slot,
-                    in: &step)
+            case .show(let slot, let news):
+                let (entry, held) = (checks.entries.entry(of: slot), registry[slot].conditions)
+                let (health, isPast) = (entry?.shownHealth, entry?.isPastRemoveAfter == true)
+                guard (health, isPast) != (held.check, held.isPastRemoveAfter) || news != nil else {
+                    reviewOwnLiveness(of: slot, in: &step)
+                    continue
+                }
+                commit(.check(health, isPastRemoveAfter: isPast, news: news), to: slot, in: &step)
             case .note(let fact, let slot): note(fact, of: slot, in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot):
