@@ -42,7 +42,7 @@ import Testing
         rig.run(seconds: 3)
         #expect(
             rig["d1"].listed == ["a"] && rig.mark("a")?.hasPrefix("warning: http://a/ ") == true)
-        #expect(rig["d1"].latest() > before && rig["d1"].node.healthReport.warning == 1)
+        #expect(rig["d1"].latest() > before && rig["d1"].node.healthSummary.warning == 1)
     }
 
     @Test func `a check that cannot be made lets no failing instance in`() {
@@ -64,7 +64,7 @@ import Testing
         rig.run(seconds: 0.2)
         #expect(rig.runs.count == 20)
         rig.run(seconds: 4)
-        #expect(rig["d1"].listed.count == 20 && rig["d1"].node.healthReport.isInMassTimeout)
+        #expect(rig["d1"].listed.count == 20 && rig["d1"].node.healthSummary.isInMassTimeout)
     }
 
     @Test func `the worst check decides`() {
@@ -104,7 +104,7 @@ import Testing
         rig.run(seconds: 1)
         #expect(rig.states("a") == [.critical])
         rig.register("a")
-        #expect(rig.states("a") == [.passing] && rig["d1"].node.healthReport.ownChecks == 0)
+        #expect(rig.states("a") == [.passing] && rig["d1"].node.healthSummary.ownChecks == 0)
     }
 
     @Test func `a result for an instance that has gone does not hit the one in its place`() throws {
@@ -157,7 +157,7 @@ import Testing
     ) {
         timeOut(count, of: of)
         #expect(rig["d1"].listed.count == left)
-        #expect(rig["d1"].node.healthReport.isInMassTimeout == (count > 5))
+        #expect(rig["d1"].node.healthSummary.isInMassTimeout == (count > 5))
     }
 
     @Test func `a refusal counts in a mass time-out, and a time-out once most machines respond`() {
@@ -180,7 +180,7 @@ import Testing
 
     @Test func `an app fails open when the TTLs of all five machines expire`() {
         timeOut(0, of: 5, "ttl=3s")
-        #expect(rig["d1"].listed.count == 5 && rig["d1"].node.healthReport.warning == 5)
+        #expect(rig["d1"].listed.count == 5 && rig["d1"].node.healthSummary.warning == 5)
     }
 
     @Test func `the expired TTLs of one machine count as one machine for a mass time-out`() {
@@ -220,7 +220,7 @@ import Testing
         rig.run(seconds: 10)
         rig.results["sick"] = timedOut
         timeOut(4, of: 4)
-        #expect(rig["d1"].node.healthReport.isInMassTimeout)
+        #expect(rig["d1"].node.healthSummary.isInMassTimeout)
         #expect(rig["d1"].listed == ["h0", "h1", "h2", "h3"])
     }
 
@@ -236,7 +236,7 @@ import Testing
             rig.run(seconds: 0.1)
             #expect(rig["d1"].listed == hosts)
         }
-        #expect(rig["d1"].node.healthReport.isInMassTimeout)
+        #expect(rig["d1"].node.healthSummary.isInMassTimeout)
     }
 
     @Test func `an instance that went out just before a mass time-out stays out`() {
@@ -254,7 +254,7 @@ import Testing
         rig.run(seconds: 40)
         rig.answer = nil
         rig.run(seconds: 10) { #expect(rig["d1"].listed.count == 5) }
-        #expect(rig["d1"].node.healthReport.warning == 0)
+        #expect(rig["d1"].node.healthSummary.warning == 0)
     }
 
     // MARK: Bounds

@@ -117,13 +117,13 @@ import Testing
             run(seconds: 0.6)
         }
         run(seconds: 60) { #expect(allList(hosts)) }
-        #expect(rig.nodes.allSatisfy { $0.node.healthReport.appsFailingOpen == 1 })
+        #expect(rig.nodes.allSatisfy { $0.node.healthSummary.appsFailingOpen == 1 })
         rig.results = [:]
         for host in hosts {
             renewing[host] = "sh001"
             run(seconds: 1) { #expect(allList(hosts)) }
         }
-        #expect(rig.nodes.allSatisfy { $0.node.healthReport.appsFailingOpen == 0 })
+        #expect(rig.nodes.allSatisfy { $0.node.healthSummary.appsFailingOpen == 0 })
     }
 
     @Test func `a port that never accepted says nothing`() {
@@ -204,7 +204,7 @@ import Testing
         #expect(allList(hosts[7...]))
         switchOff(["s0"])
         run(seconds: 15)
-        #expect(allList(["s1", "s2"], app: "shop") && rig["d1"].node.healthReport.isInMassTimeout)
+        #expect(allList(["s1", "s2"], app: "shop") && rig["d1"].node.healthSummary.isInMassTimeout)
     }
 
     @Test func `an app goes on failing open after the others have gone out, also at a new node`() {

@@ -197,12 +197,12 @@ import Testing
         rig.run(seconds: 9)
         #expect(rig.nodes.allSatisfy { $0.hosts() == ["a"] } && rig.lists("a") == nowhere)
         rig.run(seconds: 5)
-        #expect(rig.nodes.allSatisfy { $0.hosts() == [] && $0.node.healthReport.unlisted == 1 })
+        #expect(rig.nodes.allSatisfy { $0.hosts() == [] && $0.node.healthSummary.unlisted == 1 })
         rig.run(seconds: 60)
         rig.answer = nil
         rig.run(seconds: 3) { #expect(rig["d1"].renew("a")?.code == 0) }
         #expect(rig.lists("a") == everywhere)
-        #expect(rig.nodes.allSatisfy { $0.node.healthReport.suspected == 0 })
+        #expect(rig.nodes.allSatisfy { $0.node.healthSummary.suspected == 0 })
     }
 
     @Test func `only the checking node checks an unlisted instance at full pace`() {

@@ -62,10 +62,10 @@ import Testing
         _ = node.register("a")
         _ = node.register("a", metadata: permanent)
         node.wait(5 * TimeSpan.minute)
-        #expect(node.listed == ["a"] && node.node.healthReport.permanent == 1)
+        #expect(node.listed == ["a"] && node.node.healthSummary.permanent == 1)
         _ = node.register("a")
         node.wait(89 * TimeSpan.second)
-        #expect(node.listed == ["a"] && node.node.healthReport.permanent == 0)
+        #expect(node.listed == ["a"] && node.node.healthSummary.permanent == 0)
         node.wait(2 * TimeSpan.second)
         #expect(node.listed == [])
     }
@@ -139,7 +139,7 @@ import Testing
         let next = restart(rig["d1"], away: TimeSpan.second)
         next.announce("d1")
         next.wait(5 * TimeSpan.second)
-        #expect(next.held("a")?.isCritical == true && next.node.healthReport.ownChecks == 1)
+        #expect(next.held("a")?.isCritical == true && next.node.healthSummary.ownChecks == 1)
     }
 
     @Test func `after a restart the first heartbeat completes a recovery`() throws {

@@ -88,7 +88,7 @@ struct UnknownInstanceTests {
         let latest = node.latest()
         renew("x", seconds: 100)
         #expect(node.hostsInTraffic().count == 21 && node.latest() == latest)
-        #expect(node.node.healthReport.liveness == [.healthy: 1, .unknown: 20])
+        #expect(node.node.healthSummary.liveness == [.healthy: 1, .unknown: 20])
     }
 
     @Test func `without a healthy instance the listed ones count`() {

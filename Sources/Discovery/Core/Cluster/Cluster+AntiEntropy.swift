@@ -77,7 +77,7 @@ extension Cluster {
         peers.indices.contains { other in
             guard peers[other].zone == peers[peer].zone else { return false }
             if hasBacklog(other, at: now) { return true }
-            guard let report = peers[other].linkReport, report.backlogZones.contains(zone)
+            guard let report = peers[other].linkStatus, report.backlogZones.contains(zone)
             else { return false }
             // What a peer cannot send has to be fetched.
             return !report.unreachableZones.contains(zone)
@@ -126,7 +126,7 @@ extension Cluster {
         for peer in peers.indices where peers[peer].checksIndirectly {
             guard peers[peer].sync == nil, peers[peer].round == nil,
                 now - (peers[peer].lastAnswered ?? now) >= interval
-                    || now - (peers[peer].linkReport?.time ?? .longAgo) >= 3 * interval
+                    || now - (peers[peer].linkStatus?.time ?? .longAgo) >= 3 * interval
             else { continue }
             peers[peer].sync = ping(peer, in: &step)
         }

@@ -103,7 +103,7 @@ extension Cluster {
             giveUp(reason, as: .notUnderstood)
         case .notAdmitted, .refused, .answered:
             takeTime(reply.wall, of: peer, in: &step)
-            takeLinkReport(of: reply, by: peer, registry, in: &step)
+            takeLinkStatus(of: reply, by: peer, registry, in: &step)
             let wasSteady = peers[peer].link.isSteady
             contact.transition = peers[peer].answered(as: reply.node, own: id, at: step.now)
             if peers[peer].link.isSteady != wasSteady { chooseTargets(registry, in: &step) }
@@ -129,17 +129,17 @@ extension Cluster {
         }
     }
 
-    private mutating func takeLinkReport(
+    private mutating func takeLinkStatus(
         of reply: PeerReply, by peer: Int, _ registry: Registry, in step: inout Step
     ) {
         guard case .answered(let answer) = reply.outcome else { return }
         if let past = answer.past, reply.node != id { peers[peer].past = past }
         // A bilibili node may have taken the place of another node. The transition that follows
         // chooses the targets anew.
-        guard reply.node != nil else { return peers[peer].linkReport = nil }
+        guard reply.node != nil else { return peers[peer].linkStatus = nil }
         guard case .changes(let changes) = answer else { return }
-        let before = peers[peer].linkReport
-        peers[peer].linkReport = Peer.LinkReport(
+        let before = peers[peer].linkStatus
+        peers[peer].linkStatus = Peer.LinkStatus(
             time: step.now, cannotReachThisNode: changes.missed.contains(address),
             unreachableZones: changes.unreachableZones, unsteady: changes.unsteady,
             isStuttering: changes.isStuttering, backlogZones: changes.backlogZones)

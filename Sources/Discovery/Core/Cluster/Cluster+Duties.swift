@@ -2,18 +2,18 @@
 extension Cluster {
     /// Results of checks travel from the peer to this node, so both directions count.
     func steadiness(of peer: Peer) -> Roster.Steadiness {
-        if peer.linkReport?.isStuttering == true { return .stuttering }
-        let isSteady = peer.link.isSteady && peer.linkReport?.unsteady.contains(address) != true
+        if peer.linkStatus?.isStuttering == true { return .stuttering }
+        let isSteady = peer.link.isSteady && peer.linkStatus?.unsteady.contains(address) != true
         return isSteady ? .steady : .unsteady
     }
 
     /// The candidates for relay: steady peers, preferably with a steady link inside their zone.
     func steadiestRelays(among able: [Int], to members: [Int]) -> [Int] {
         let steady = able.filter {
-            peers[$0].link.isSteady && peers[$0].linkReport?.isStuttering != true
+            peers[$0].link.isSteady && peers[$0].linkStatus?.isStuttering != true
         }
         let passingOn = steady.filter { relay in
-            let unsteady = peers[relay].linkReport?.unsteady ?? []
+            let unsteady = peers[relay].linkStatus?.unsteady ?? []
             return members.contains { $0 != relay && !unsteady.contains(peers[$0].address) }
         }
         return [passingOn, steady].first { !$0.isEmpty } ?? able
@@ -26,7 +26,7 @@ extension Cluster {
 
     /// Whether another node of this zone takes over when this one says that it stutters.
     var hasSubstitute: Bool {
-        peers.contains { $0.isReachable && $0.zone == zone && $0.linkReport?.isStuttering == false }
+        peers.contains { $0.isReachable && $0.zone == zone && $0.linkStatus?.isStuttering == false }
     }
 
     /// Adds what the peers need to know of this node's links.
@@ -70,7 +70,7 @@ extension Cluster {
                 .init(
                     id: id, zone: zone, address: peer.address,
                     callsThisNode: !peer.cannotReachThisNode, steadiness: steadiness(of: peer),
-                    unreachableZones: peer.linkReport?.unreachableZones.map(Roster.zone) ?? []))
+                    unreachableZones: peer.linkStatus?.unreachableZones.map(Roster.zone) ?? []))
         }
         return nodes
     }

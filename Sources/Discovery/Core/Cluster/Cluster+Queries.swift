@@ -15,7 +15,7 @@ extension Cluster {
     /// clients' heartbeats get here only in responses.
     var withholdingPeers: [Int] {
         peers.indices.filter {
-            peers[$0].zone != zone && peers[$0].linkReport?.unsteady.contains(address) == true
+            peers[$0].zone != zone && peers[$0].linkStatus?.unsteady.contains(address) == true
         }
     }
 

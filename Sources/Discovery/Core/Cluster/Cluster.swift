@@ -166,7 +166,7 @@ struct Cluster {
 
     /// The zones that no reachable peer reaches either, as far as the peers have said.
     func unreachedZones() -> [LostZones.Unreached] {
-        let reporters = peers.filter(\.checksIndirectly).compactMap(\.linkReport)
+        let reporters = peers.filter(\.checksIndirectly).compactMap(\.linkStatus)
         return unreachableZones.filter { name in
             reporters.allSatisfy { $0.unreachableZones.contains(name) }
         }

@@ -44,7 +44,7 @@ struct Peer {
     }
 
     /// What the peer has said of its own links, in its last response to `changes`.
-    struct LinkReport {
+    struct LinkStatus {
         let time: Instant
         /// Whether its calls to this node fail.
         let cannotReachThisNode: Bool
@@ -73,7 +73,7 @@ struct Peer {
     /// The process that responded last; nil for a peer without the replication protocol.
     private(set) var node: NodeID?
     /// Nil after a failed call, because what the peer has said before is outdated when it returns.
-    var linkReport: LinkReport?
+    var linkStatus: LinkStatus?
     /// What the peer has said last. A failed call does not take that back.
     var past: Past?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
@@ -107,7 +107,7 @@ struct Peer {
     /// Whether the last call has failed.
     var hasFailedCall: Bool { link.failures > 0 }
     var lastAnswered: Instant? { link.lastAnswered }
-    var cannotReachThisNode: Bool { linkReport?.cannotReachThisNode == true }
+    var cannotReachThisNode: Bool { linkStatus?.cannotReachThisNode == true }
 
     /// When the oldest open query for a heartbeat was queued.
     var queriesSince: Instant? {
@@ -182,7 +182,7 @@ struct Peer {
 
     /// The peer is not reachable until it responds again. The next sync is due at `nextTry`.
     mutating func failed(nextTry: Instant, refusedAt: Instant? = nil) -> Transition? {
-        (syncDue, linkReport, differing) = (nextTry, nil, nil)
+        (syncDue, linkStatus, differing) = (nextTry, nil, nil)
         link.noteFailure(nextTry: nextTry, refusedAt: refusedAt)
         let oldState = state
         state = oldState == .unknown || oldState == .thisNode ? .unknown : .unreachable

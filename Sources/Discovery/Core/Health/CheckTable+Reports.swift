@@ -96,7 +96,7 @@ extension CheckTable {
         request(.replicate(self[index].slot))
     }
 
-    mutating func hold(_ report: CheckedInstance.Report, for index: Int) {
+    mutating func hold(_ report: CheckedInstance.CheckReport, for index: Int) {
         let (key, health) = (self[index].key, report.health)
         let stamp = ByteHash.join(
             UInt64(bitPattern: health.since.rawValue), UInt64(health.state.rawValue))
@@ -150,7 +150,7 @@ extension CheckTable {
     ) -> Int {
         let index = insert(
             CheckedInstance(slot: old.slot, key: old.key, checks: checks, at: step.now))
-        func carry(_ report: CheckedInstance.Report?) -> CheckedInstance.Report? {
+        func carry(_ report: CheckedInstance.CheckReport?) -> CheckedInstance.CheckReport? {
             guard let report, let health = mapping.carry(report.health) else { return nil }
             return .init(health: health, reported: report.reported)
         }

@@ -1,8 +1,8 @@
 /// An instance with checks, and what is known of their results. Every node holds one, whichever
 /// node makes the checks.
 struct CheckedInstance {
-    /// A replicated `Health`, with the time at which any node first reported it.
-    struct Report {
+    /// The checking node's replicated result, with the time at which any node first reported it.
+    struct CheckReport {
         let health: Health
         let reported: Instant
     }
@@ -27,18 +27,17 @@ struct CheckedInstance {
     var removeAfter: TimeSpan?
     /// As in `Instance`.
     var upSince = WallTime(0)
-    /// The time of the last registration.
-    var started = WallTime(0)
+    var registered = WallTime(0)
     /// When this node has learned of the last registration.
-    var registered: Instant
+    var learnedOfRegistration: Instant
     var firstAddress: [UInt8] = []
     var source = Source.unknown
     var headers: [CheckHeader] = []
 
     /// The report with the highest version, on which all nodes converge.
-    var latest: Report?
+    var latest: CheckReport?
     /// The report that this node goes by: `latest`, unless that came late and is unconfirmed.
-    var accepted: Report?
+    var accepted: CheckReport?
     /// Since when all results have been failures, if `accepted` is critical.
     var failingSince = Instant(0)
     var timeout: Timeout?
@@ -54,7 +53,7 @@ struct CheckedInstance {
 
     init(slot: Slot, key: InstanceKey, checks: [Check], at now: Instant) {
         (self.slot, self.key, self.checks, created) = (slot, key, checks, now)
-        registered = now
+        learnedOfRegistration = now
         zone = Roster.zone(key.packed.span.extracting(key.zone.range))
         signature = checks.reduce(0) { sum, check in
             let target = Array("\(check.kind.rawValue) \(check.authority)\(check.path)".utf8)

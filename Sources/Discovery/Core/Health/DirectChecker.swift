@@ -320,7 +320,7 @@ struct DirectChecker {
         }
         // A new instance gets traffic soon after it is ready.
         if last.outcome != .passed, entry.acceptedState == .critical, entry.timeout == nil,
-            (now.wall - entry.started).magnitude < TimeSpan.minute
+            (now.wall - entry.registered).magnitude < TimeSpan.minute
         {
             return TimeSpan.second
         }

@@ -16,13 +16,14 @@ extension HealthMonitor {
             let entry = table[index]
             if entry.state == .critical || entry.hasUnconfirmedReport {
                 found.append(member.instance)
-            } else if entry.hasProbe, !entry.isImplicit, entry.lastAnswer < entry.registered,
+            } else if entry.hasProbe, !entry.isImplicit,
+                entry.lastAnswer < entry.learnedOfRegistration,
                 step.wall - member.instance.registered < entry.detectionTime
             {
                 found.append(member.instance)
                 askedCount += 1
                 guard askedCount <= Self.askedMax else { continue }
-                indirect.requireAnswer(of: index, since: entry.registered, at: step.now)
+                indirect.requireAnswer(of: index, since: entry.learnedOfRegistration, at: step.now)
             }
         }
         return found

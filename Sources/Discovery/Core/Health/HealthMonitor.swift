@@ -1,8 +1,8 @@
 /// Gathers the observations that `Liveness` is derived from, for the instances with checks.
 ///
-/// The monitor routes between its parts, which do not know each other: `DirectChecker` runs checks,
-/// `IndirectChecker` asks other nodes to, and `CheckTable` holds what they find. The node carries
-/// out the table's actions after each call.
+/// `DirectChecker` runs checks, `IndirectChecker` asks other nodes to, and `CheckTable` holds what
+/// they find. `TimeoutReview` reads all three to decide on time-outs, and has the checkers repeat
+/// runs. The node carries out the table's actions after each call.
 struct HealthMonitor {
     /// How the report in a record compares with the one that is held.
     enum Comparison { case same, newer, older }
@@ -112,9 +112,9 @@ struct HealthMonitor {
     }
 
     /// `crashed`: these count as critical, whatever their checks say.
-    func report(crashed: [Slot], permanent: Int, liveness: [Liveness: Int]) -> HealthReport {
+    func summary(crashed: [Slot], permanent: Int, liveness: [Liveness: Int]) -> HealthSummary {
         let states = crashed.compactMap { table.entry(of: $0)?.state }
-        return HealthReport(
+        return HealthSummary(
             critical: crashed.count + table.criticalCount - states.count { $0 == .critical },
             warning: table.warningCount - states.count { $0 == .warning }, permanent: permanent,
             unlisted: table.unlistedIndices.count, suspected: indirect.suspicionCount,
@@ -160,7 +160,7 @@ struct HealthMonitor {
                 CheckedInstance(slot: slot, key: key, checks: declared.checksToRun, at: now))
         table.update(index) {
             ($0.removeAfter, $0.upSince) = (declared.removeAfter, state.upSince)
-            $0.started = state.registered
+            $0.registered = state.registered
             $0.firstAddress = state.content.addresses.first ?? []
         }
         table.takeSource(from: state, for: index)
@@ -169,7 +169,7 @@ struct HealthMonitor {
             table.restartTimeout(of: index, in: &step)
         }
         guard isNewProcess else { return }
-        table.update(index) { ($0.failingSince, $0.registered) = (now, now) }
+        table.update(index) { ($0.failingSince, $0.learnedOfRegistration) = (now, now) }
         if !direct[index].isEmpty, table[index].state != .passing {
             direct.start(index, table[index], due: now, now: now)
         }

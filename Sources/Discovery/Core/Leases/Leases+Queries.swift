@@ -25,7 +25,7 @@ extension Leases {
     /// By the age of the last heartbeat alone.
     func lateness(of slot: Slot, at time: Instant) -> Lateness {
         let age = heartbeats.age(of: slot, at: time)
-        return age >= length(of: slot) ? .ended : age >= overdueAfter(of: slot) ? .overdue : .timely
+        return age >= length(of: slot) ? .ended : age >= overdueAfter(of: slot) ? .late : .timely
     }
 
     /// Whether the lease is over, and no heartbeat that would have saved it can be on its way.

@@ -12,7 +12,7 @@ extension Leases {
     /// How late the heartbeats of an instance are, as far as this node was there to get them.
     /// `State` goes by the time alone, and decides on evictions; this decides on liveness.
     enum Lateness: Comparable {
-        case timely, overdue, ended
+        case timely, late, ended
     }
 
     struct Lease {

@@ -8,7 +8,7 @@ package struct NodeReport: Sendable {
     package let tombstonesDropped: Int
     package let drains: Int
     package let traffic: TrafficFigures
-    package let health: HealthReport
+    package let health: HealthSummary
     package let expected: Int
     package let overdue: Int
     package let isSelfPreserving: Bool
@@ -29,7 +29,7 @@ package struct NodeReport: Sendable {
     package let membersRefused: Int
 }
 
-package struct HealthReport: Sendable {
+package struct HealthSummary: Sendable {
     /// Instances.
     package let critical: Int
     package let warning: Int

@@ -99,10 +99,10 @@ extension Node {
 
     package func drains(at now: Moment) -> [DrainEntry] { registry.drainEntries(at: now) }
 
-    package var healthReport: HealthReport {
+    package var healthSummary: HealthSummary {
         var liveness = registry.traffic.unhealthyCounts
         liveness.add(instanceCount - liveness.values.reduce(0, +), to: .healthy)
-        return checks.report(
+        return checks.summary(
             crashed: crashes.reports.shownSlots, permanent: leases.permanents.count,
             liveness: liveness)
     }
@@ -113,7 +113,7 @@ extension Node {
         NodeReport(
             statistics: statistics, instances: census, applications: applicationCount,
             waiters: waiterCount, tombstones: tombstoneCount, tombstonesDropped: tombstonesDropped,
-            drains: drainCount, traffic: registry.trafficFigures, health: healthReport,
+            drains: drainCount, traffic: registry.trafficFigures, health: healthSummary,
             expected: expectedCount,
             overdue: overdueCount,
             isSelfPreserving: leases.protects { !$0.isOfLoadTest },

@@ -53,7 +53,7 @@ final class HealthChecker: Checker {
         // Only crash detection finds that such an instance has died, and it may have missed that.
         if provider.state == .dead, profile.probe == nil, profile.ttl == nil { return nil }
         // Its app may fail open.
-        if timesOut, aware.contains(where: { $0.own?.node.healthReport.isInMassTimeout == true }) {
+        if timesOut, aware.contains(where: { $0.own?.node.healthSummary.isInMassTimeout == true }) {
             return nil
         }
         let fails = timesOut || provider.state == .dead || world.isSick(provider.index)

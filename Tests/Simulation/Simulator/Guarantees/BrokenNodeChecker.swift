@@ -56,7 +56,7 @@ final class BrokenNodeChecker: Checker {
         }
         guard facts.failingSince[provider.index] != nil else { return nil }
         if profile.probe != nil { return profile.detection }
-        let mayFailOpen = host.own?.read { $0.healthReport.isInMassTimeout } == true
+        let mayFailOpen = host.own?.read { $0.healthSummary.isInMassTimeout } == true
         return profile.ttl == nil || mayFailOpen ? nil : profile.decision
     }
 }
