@@ -3,49 +3,23 @@ extension Watches {
     /// A few milliseconds of work. Further polls of the step get whole lists, which are shared.
     static let deltaChangesPerStepMax = 2_000
 
-    /// `latest`, `base`: what the client has, as in `Subscription`.
     mutating func view(
-        of app: AppIndex, for waiter: Waiter, latest: Int64, base: UInt64, isNodesApp: Bool,
-        _ registry: inout Registry, at now: Instant
+        of polled: PolledApp, for waiter: Waiter, _ registry: inout Registry, at now: Instant
     ) -> AppView {
-        if base > 0, registry.hasDeltaLog(of: app, since: base),
+        guard let app = polled.app else {
+            return registry.emptyView(of: polled.key(in: registry), at: now)
+        }
+        if polled.base > 0, registry.hasDeltaLog(of: app, since: polled.base),
             let delta = registry.delta(
-                app, since: base, zone: waiter.zone, statuses: waiter.statuses, at: now)
+                app, since: polled.base, zone: waiter.zone, statuses: waiter.statuses, at: now)
         {
             startAging(app, &registry, at: now)
             return delta
         }
-        let (zone, env) = isNodesApp ? (nil, waiter.env) : (waiter.zone, nil)
+        let (zone, env) = polled.isNodesApp ? (nil, waiter.env) : (waiter.zone, nil)
         let view = view(app, zone, waiter.statuses, env, &registry, at: now)
-        if latest > 0 { charge(view, of: app, for: waiter, registry, at: now) }
+        if polled.latest > 0 { charge(view, of: app, for: waiter, registry, at: now) }
         return view
-    }
-
-    /// To a client that replaces all it knows, a response says "nothing" of each missing app.
-    @inline(__always)
-    func outcome(_ list: ViewList, missing: [MissingApp], for waiter: Waiter, at now: Instant)
-        -> Outcome
-    {
-        let takesListAway =
-            waiter.includesUnchanged
-            && !missing.allSatisfy {
-                readiness.mayServe(.app($0.key), isEmpty: true, replacing: waiter.held(), at: now)
-            }
-        return takesListAway ? .notReady : .apps(list.views, missing: missing)
-    }
-
-    /// Whether the last instance went while the client was between two polls. That is no reason to
-    /// respond, but every response says it.
-    @inline(__always)
-    func hasEmptied(
-        _ app: AppIndex, since latest: Int64, _ zone: [UInt8]?, _ waiter: Waiter,
-        _ registry: borrowing Registry, at now: Instant
-    ) -> Bool {
-        let held = registry.apps[Int(app)]
-        return latest > 0 && held.count(in: zone, waiter.statuses) == 0
-            && LatestTimestamp.differ(held.latest(in: zone), latest)
-            && readiness.mayServe(
-                .app(held.key), isEmpty: true, replacing: waiter.held(latest), at: now)
     }
 
     @inline(__always)

@@ -33,12 +33,13 @@ extension Watches {
         while polls.subscriptionCount > end, let index = polls.popExpired(at: now) {
             step.journal.statistics.wokenByTimeout += 1
             let (waiter, subscriptions) = (polls.waiter(at: index), polls.subscriptions(of: index))
-            let isDue = subscriptions.contains {
-                isIncluded($0, waiter, isLast: true, registry, at: now)
+            let polledApps = subscriptions.lazy.map { PolledApp($0) }
+            let isDue = polledApps.contains {
+                response(to: $0, waiter, on: .deadline, registry, at: now).isDue
             }
             let outcome =
                 if isDue {
-                    response(to: waiter, subscriptions, isLast: true, &registry, at: now)
+                    self.outcome(of: polledApps, waiter, on: .deadline, &registry, at: now)
                 } else if waiter.endsWithList, let only = subscriptions.first {
                     repeatList(of: only, for: waiter, &registry, at: now)
                 } else {
@@ -111,88 +112,11 @@ extension Watches {
             return polls.remove(changed.waiter)
         }
         let subscriptions = polls.subscriptions(of: changed.waiter)
-        let outcome = response(to: waiter, subscriptions, isLast: false, &registry, at: now)
+        let polledApps = subscriptions.lazy.map { PolledApp($0) }
+        let outcome = outcome(of: polledApps, waiter, on: .change, &registry, at: now)
         if isAlone { shared = SharedResponse(waiter: waiter, base: changed.base, outcome: outcome) }
         step.respond(to: waiter.request, outcome)
         release(changed.waiter, subscriptions, &registry)
-    }
-
-    /// Whether the subscription is a reason to respond to its waiter.
-    @inline(__always)
-    private func hasChanged(
-        _ subscription: Subscription, _ waiter: Waiter, _ registry: borrowing Registry,
-        at now: Instant
-    ) -> Bool {
-        let zone = subscription.isNodesApp ? nil : waiter.zone
-        let app = Int(subscription.topic)
-        let latest = registry.apps[app].latest(in: zone)
-        guard LatestTimestamp.differ(latest, subscription.latest), latest != subscription.latestHere
-        else {
-            return waiter.endsAtRestart && subscription.hadInstances
-                && latest == subscription.latest
-                && registry.apps[app].restarts != subscription.restarts
-        }
-        let (key, isEmpty) =
-            (registry.apps[app].key, registry.apps[app].count(in: zone, waiter.statuses) == 0)
-        let held = waiter.held(subscription.latest, parkedAt: subscription.latestHere)
-        return (!isEmpty || subscription.hadInstances)
-            && readiness.mayServe(.app(key), isEmpty: isEmpty, replacing: held, at: now)
-    }
-
-    /// Whether the app belongs in the response to its waiter. `isLast`: the deadline has come.
-    @inline(__always)
-    private func isIncluded(
-        _ subscription: Subscription, _ waiter: Waiter, isLast: Bool,
-        _ registry: borrowing Registry,
-        at now: Instant
-    ) -> Bool {
-        if hasChanged(subscription, waiter, registry, at: now) { return true }
-        let (app, zone) = (subscription.topic, subscription.isNodesApp ? nil : waiter.zone)
-        if isWithheld(app, registry, at: now) { return false }
-        // The wake-up for the last change may not have run yet. Also, two lists may share a hash:
-        // only a client with exactly the present timestamp is sure to have the present list.
-        if isLast, registry.apps[Int(app)].count(in: zone, waiter.statuses) > 0 {
-            return registry.apps[Int(app)].latest(in: zone) != subscription.latest
-        }
-        return hasEmptied(app, since: subscription.latest, zone, waiter, registry, at: now)
-    }
-
-    @inline(__always)
-    private func isWithheld(_ app: AppIndex, _ registry: borrowing Registry, at now: Instant)
-        -> Bool
-    {
-        !readiness.mayServe(.app(registry.apps[Int(app)].key), at: now)
-    }
-
-    /// `isIncluded` must be true for one of the subscriptions.
-    private mutating func response(
-        to waiter: Waiter, _ subscriptions: [Subscription], isLast: Bool,
-        _ registry: inout Registry, at now: Instant
-    ) -> Outcome {
-        var list = ViewList(settings)
-        var missing: [MissingApp] = []
-        var denied = waiter.denied[...]
-        for (position, subscription) in subscriptions.enumerated() {
-            while denied.first?.position == position {
-                missing.append(MissingApp(denied.removeFirst().key))
-            }
-            let (app, zone) = (subscription.topic, subscription.isNodesApp ? nil : waiter.zone)
-            let isPresent = registry.apps[Int(app)].isPresent(in: zone)
-            if isWithheld(app, registry, at: now) {
-                if waiter.includesUnchanged { return .notReady }
-            } else if isIncluded(subscription, waiter, isLast: isLast, registry, at: now)
-                || (waiter.includesUnchanged && isPresent)
-            {
-                let view = view(
-                    of: app, for: waiter, latest: subscription.latest, base: subscription.base,
-                    isNodesApp: subscription.isNodesApp, &registry, at: now)
-                if !list.add(view), waiter.includesUnchanged { return list.overflow }
-            } else if !isPresent {
-                missing.append(MissingApp(registry.apps[Int(app)].key))
-            }
-        }
-        missing += denied.map { MissingApp($0.key) }
-        return outcome(list, missing: missing, for: waiter, at: now)
     }
 
     /// The outcome of a wait with `endsWithList` at its deadline. An empty list that is not the
@@ -201,10 +125,9 @@ extension Watches {
         of subscription: Subscription, for waiter: Waiter, _ registry: inout Registry,
         at now: Instant
     ) -> Outcome {
-        if isWithheld(subscription.topic, registry, at: now) { return .notReady }
-        let view = view(
-            of: subscription.topic, for: waiter, latest: 0, base: 0,
-            isNodesApp: subscription.isNodesApp, &registry, at: now)
+        let polled = PolledApp(app: subscription.topic, isNodesApp: subscription.isNodesApp)
+        guard readiness.mayServe(.app(polled.key(in: registry)), at: now) else { return .notReady }
+        let view = view(of: polled, for: waiter, &registry, at: now)
         let isUncertain =
             view.instanceCount == 0 && LatestTimestamp.differ(view.latest, subscription.latest)
         return isUncertain ? .notReady : .apps([view])
