@@ -12,6 +12,9 @@ final class CrashChecker: Checker {
         .kills, .skew, .drift, .wallSteps, .tightLimits, .schedules,
     ]
 
+    /// A refusal still counts after a short pause, or when a peer has found it.
+    private static let resultAgeMax = 15 * TimeSpan.second
+
     private struct Place: Hashable {
         let host: Int
         let incarnation: Int
@@ -78,6 +81,7 @@ final class CrashChecker: Checker {
         let place = Place(host: host.index, incarnation: host.incarnation, provider: provider.index)
         let isKnown = registers[place] ?? .min >= provider.process.started
         if provider.process.hasEverEnded, !isKnown { return nil }
+        if provider.process.closed.upperBound > world.now - Self.resultAgeMax { return nil }
         return "\(host.name) finds \(Names.text(key)) crashed, which runs"
     }
 
@@ -98,7 +102,8 @@ final class CrashChecker: Checker {
     // MARK: Dead instances
 
     private func killed(_ provider: Provider, _ world: World) {
-        guard world.options.faults.isSubset(of: Self.healthy), world.now > 15 * TimeSpan.second,
+        guard world.options.isPrompt, !world.options.faults.contains(.ports),
+            world.now > 15 * TimeSpan.second,
             provider.firewall == .absent, provider.operation == nil,
             world.now - provider.lastSign > TimeSpan.second / 2,
             let hearer = hearers[provider.index],
@@ -109,7 +114,9 @@ final class CrashChecker: Checker {
         let late = provider.lastSign + world.options.lease * 40 / 90
         let due =
             isWatched ? world.now + TimeSpan.second : max(late, world.now + world.options.lease / 6)
-        deaths.append(Death(provider: provider.index, started: provider.process.started, due: due))
+        let transit = world.slowLinks == nil ? .zero : 3 * world.options.link.roundTrip
+        deaths.append(
+            Death(provider: provider.index, started: provider.process.started, due: due + transit))
     }
 
     private func overlooked(_ world: World) -> String? {

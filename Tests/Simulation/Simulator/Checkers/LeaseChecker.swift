@@ -25,7 +25,7 @@ final class LeaseChecker: Checker {
     private var takers: [InstanceKey: (host: Host, incarnation: Int)] = [:]
     /// For each host, the times of its evictions in the last minute or so, and the number of its
     /// instances.
-    private var evictions: [[Instant]] = []
+    private var evictions: [[(time: Instant, isExempt: Bool)]] = []
     private var counts: [Int] = []
     /// The ages of the last heartbeats of the instances that were evicted in this step.
     private var heartbeatAges: [TimeSpan] = []
@@ -114,7 +114,7 @@ final class LeaseChecker: Checker {
     }
 
     private func evicted(_ key: InstanceKey, _ host: Host, _ world: World) -> String? {
-        unrenewed(key, host, world) ?? tooMany(host, at: host.clock.moment(at: world.now).monotonic)
+        unrenewed(key, host, world) ?? tooMany(host, world)
     }
 
     private func unrenewed(_ key: InstanceKey, _ host: Host, _ world: World) -> String? {
@@ -151,20 +151,29 @@ final class LeaseChecker: Checker {
         let expected = counts.expected + heartbeatAges.count
         heartbeatAges = []
         if overdue <= max(1, expected * LeaseChecker.overduePercentMax / 100) { return nil }
+        // So few instances may be on two machines, which `SmallEnvChecker` judges.
+        if overdue <= 2 * world.options.instancesPerMachine, 2 * overdue < expected { return nil }
         // Heartbeats that only wait for a thin link start no self-preservation.
         if world.awaitsHeartbeats(host) { return nil }
         return "\(host.name) evicted while \(overdue) of \(expected) were late"
     }
 
-    private func tooMany(_ host: Host, at now: Instant) -> String? {
+    private func tooMany(_ host: Host, _ world: World) -> String? {
+        let now = host.clock.moment(at: world.now).monotonic
+        // The budget does not hold back the instances of two machines in each zone.
+        let few = 2 * world.options.instancesPerMachine * world.options.nodes.count
+        let overdue = host.own?.node.leaseCounts(in: String(decoding: Names.env, as: UTF8.self))
+        let isExempt = overdue?.overdue ?? 0 < few
         // The node counts in whole seconds.
-        evictions[host.index].removeAll { now - $0 > 61 * TimeSpan.second }
+        evictions[host.index].removeAll { now - $0.time > 61 * TimeSpan.second }
         let spent = evictions[host.index].count
         let allowed = max(1, (counts[host.index] + spent) * LeaseChecker.percentMax / 100)
         counts[host.index] -= 1
-        evictions[host.index].append(now)
-        let inMinute = evictions[host.index].count { now - $0 < TimeSpan.minute }
-        guard inMinute > allowed else { return nil }
+        evictions[host.index].append((now, isExempt))
+        let inMinute = evictions[host.index].count {
+            !$0.isExempt && now - $0.time < TimeSpan.minute
+        }
+        guard !isExempt, inMinute > allowed else { return nil }
         return "\(host.name) evicted \(inMinute) within a minute, \(allowed) are allowed"
     }
 

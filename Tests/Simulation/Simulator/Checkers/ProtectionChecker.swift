@@ -1,7 +1,8 @@
 import DiscoveryCore
 
 /// Checks that a node protects its instances as soon as too many of them have missed renewals, and
-/// stops once they renew again, both in the providers' env and in each of its zones.
+/// stops once they renew again, both in the providers' env and in each of its zones. Fewer than
+/// half of the instances, on at most two machines, are not too many.
 ///
 /// An instance counts in the zone of the node that has taken its registration, or in its own zone
 /// if that node is near. No instance is evicted while its zone is protected.
@@ -173,11 +174,14 @@ final class ProtectionChecker: Checker {
         /// Instances that may be late, as far as the checker can tell.
         var perhapsLate = 0
         var replaced = 0
+        /// The machines of the overdue instances.
+        var machines: Set<Int> = []
 
         mutating func add(_ other: Count) {
             expected += other.expected
             overdue += other.overdue
             replaced += other.replaced
+            machines.formUnion(other.machines)
             perhapsLate += other.perhapsLate
         }
     }
@@ -201,6 +205,9 @@ final class ProtectionChecker: Checker {
             var count = Count(expected: 1)
             if let sign = given[key], sign < last, holding.tried.contains(key) { count.overdue = 1 }
             if holding.replaced.contains(key) { (count.overdue, count.replaced) = (0, 1) }
+            if count.overdue > 0, let index = world.providerIndexes[key] {
+                count.machines = [world.providers[index].machine]
+            }
             if taken[key] ?? .min < newest { count.perhapsLate = 1 }
             counts["", default: Count()].add(count)
             let zones = zones(of: key, at: host, world)
@@ -233,6 +240,7 @@ final class ProtectionChecker: Checker {
         }
         let expected = count.expected + (removed ?? 0)
         guard count.overdue > ProtectionChecker.allowed(of: expected),
+            count.machines.count > 2 || 2 * count.overdue >= expected,
             let firstAnswer = holdings[host.index]?.firstAnswer,
             world.now > firstAnswer + world.options.lease + ProtectionChecker.slack,
             !world.awaitsHeartbeats(host)

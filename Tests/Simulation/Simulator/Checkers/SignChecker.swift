@@ -2,8 +2,8 @@ import DiscoveryBilibiliNodes
 import DiscoveryCore
 
 /// Checks the signs of life that nodes tell each other of: renewals and registrations of clients.
-/// No node tells of one that no client gave. In a healthy network none is lost on the way to a node
-/// that needs it.
+/// No node tells of one that no client gave, so an edit or an update prolongs no lease. In a healthy
+/// network none is lost on the way to a node that needs it.
 final class SignChecker: Checker {
     let name = "signs"
 
@@ -57,9 +57,9 @@ final class SignChecker: Checker {
             if case .noAnswer(_) = reply.outcome { return nil }
             guard let target = world.host(at: call.address) else { return nil }
             heard[road(host, target)] = world.now
-        case .noted(let host, .evicted(let key, _, _)),
-            .noted(let host, .evictedElsewhere(let key, _)):
-            return lost(key, host, world)
+        case .noted(let host, .evicted(let key, let age, _)):
+            return judge(key, age, host, world) ?? lost(key, host, world)
+        case .noted(let host, .evictedElsewhere(let key, _)): return lost(key, host, world)
         default: break
         }
         return nil

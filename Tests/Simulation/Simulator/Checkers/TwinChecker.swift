@@ -1,7 +1,8 @@
 import DiscoveryCore
 
-/// Checks that a clone's heartbeats keep no crashed machine registered; see `Neighbour`. The first
-/// heartbeat after the crash may make a node probe, and the next one is not found.
+/// Checks that a clone's heartbeats keep no dead machine registered; see `Neighbour`. The first
+/// heartbeat after a crash may make a node probe, and the next one is not found. After a loss of
+/// power, the probes must first time out for a lease.
 final class TwinChecker: Checker {
     let name = "twins"
 
@@ -9,7 +10,7 @@ final class TwinChecker: Checker {
     private var probers: Set<Int> = []
     /// A node that has not learnt the machine's address takes the clone for the machine.
     private var hasCloneRenewed = false
-    /// When the clone's node first renewed the crashed machine.
+    /// When the clone's node first renewed the dead machine.
     private var firstRenewal: TimeSpan?
 
     func see(_ observation: Observation, _ world: World) -> String? {
@@ -21,14 +22,18 @@ final class TwinChecker: Checker {
         case .cloneRenewed(let host, let isFound):
             hasCloneRenewed = true
             let held = world.instance(Neighbour.twinKey, on: host)?.content
-            guard isFound, world.hasTwinCrashed, probers.contains(host.index),
-                held == Names.content(provider: Neighbour.original, revision: 0)
+            guard isFound, world.hasTwinDied, probers.contains(host.index),
+                held == Neighbour.content(number: Neighbour.original, world.options)
             else { return nil }
             let first = firstRenewal ?? world.now
             firstRenewal = first
+            let lease = Neighbour.shortLease * TimeSpan.second + 2 * Neighbour.heartbeatInterval
+            let wait = world.options.faults.contains(.twinOutage) ? lease : .zero
             // A pause spoils a probe.
-            guard first < world.now, host.resumed < first - TimeSpan.second else { return nil }
-            return "\(host.name) renews a crashed machine for its clone"
+            guard first + wait < world.now, host.resumed < first - TimeSpan.second else {
+                return nil
+            }
+            return "\(host.name) renews a dead machine for its clone"
         default: break
         }
         return nil

@@ -193,7 +193,9 @@ final class Facts: Checker {
             let (state, operation) = (
                 world.providers[index].state, world.providers[index].operation
             )
-            let isFailing = state != .alive || world.isSick(index)
+            let isFailing =
+                state != .alive || world.isSick(index)
+                || world.providers[index].process.closed.contains(world.now)
             failingSince[index] = isFailing ? failingSince[index] ?? world.now : nil
             let isWell =
                 !isFailing && (operation == nil || operation == .renew)
@@ -227,7 +229,7 @@ extension Options {
     var isGuaranteed: Bool {
         bilibiliNodes.isEmpty && faults.isDisjoint(with: [.wildClocks, .stalls])
             && (faults.contains(.stores)
-                || faults.isDisjoint(with: [.crashes, .stops, .blackouts]))
+                || faults.isDisjoint(with: [.crashes, .stops, .blackouts, .restarts]))
             && seconds * TimeSpan.second < ceiling
     }
 

@@ -27,16 +27,24 @@ enum Names {
         return key
     }
 
-    static func content(provider: Int, revision: Int, declared: [InstanceContent.Entry] = [])
+    static func content(
+        provider: Int, machine: Int? = nil, revision: Int, declared: [InstanceContent.Entry] = []
+    )
         -> InstanceContent
     {
-        var addrs = [Array("http://10.1.0.\(provider):80".utf8)]
+        let machine = machine ?? provider
+        var addrs = [Array("http://10.1.0.\(machine):\(80 + provider - machine)".utf8)]
         if provider.isMultiple(of: 2) { addrs.append(Array("grpc://10.1.0.\(provider):90".utf8)) }
         let content = InstanceContent(
             region: Array("sh".utf8), version: Array("r\(revision)".utf8), addrs: addrs,
             metadata: [.init(key: Array("weight".utf8), value: Array("10".utf8))] + declared)
         guard let content else { preconditionFailure("the content is short") }
         return content
+    }
+
+    /// The provider that has this address.
+    static func provider(machine: Int, port: Int) -> Int {
+        port == 90 ? machine : machine + port - 80
     }
 
     /// appid/hostname@zone, for people.

@@ -6,8 +6,8 @@ enum Neighbour {
         /// A load test registers many instances, and never renews them. Under tight limits, it
         /// first overfills the table of tombstones.
         case abandon
-        /// A machine registers, and later crashes without a hang-up.
-        case register, crash
+        /// A machine registers, and later dies without a hang-up.
+        case register, die
         /// A clone of that machine renews under the same name, and registers if it is told to.
         case renewAsClone
     }
@@ -17,6 +17,16 @@ enum Neighbour {
     static let original = 250
     static let clone = 251
     static let twinKey = key(number: original)
+
+    static let heartbeatInterval = 3 * TimeSpan.second
+    /// The lease of both twins in a world with `twinOutage`, short enough to end there.
+    static let shortLease: Int64 = 12
+
+    static func content(number: Int, _ options: Options) -> InstanceContent {
+        let isShort = number >= original && options.faults.contains(.twinOutage)
+        let profile = Profile(lease: isShort ? shortLease : nil)
+        return Names.content(provider: number, revision: 0, declared: profile.declared)
+    }
 
     static func key(number: Int) -> InstanceKey {
         let key = InstanceKey(
@@ -33,9 +43,10 @@ enum Neighbour {
         let (home, other) = (random.number(0...hostCount - 1), random.number(0...hostCount - 1))
         let start = random.time(2 * TimeSpan.second...8 * TimeSpan.second)
         let crash = start + random.time(2 * TimeSpan.second...10 * TimeSpan.second)
-        let beats = (1...10).map { start + $0 * 3 * TimeSpan.second }
+        let count: Int64 = options.faults.contains(.twinOutage) ? 15 : 10
+        let beats = (1...count).map { start + $0 * heartbeatInterval }
         return [
-            (start, .neighbour(.register, host: home)), (crash, .neighbour(.crash, host: home)),
+            (start, .neighbour(.register, host: home)), (crash, .neighbour(.die, host: home)),
         ]
             + beats.map { ($0, .neighbour(.renewAsClone, host: other)) }
     }
@@ -43,7 +54,7 @@ enum Neighbour {
 
 extension World {
     func carryOut(_ action: Neighbour.Action, at host: Host) {
-        if action == .crash { hasTwinCrashed = true }
+        if action == .die { hasTwinDied = true }
         guard host.own != nil, host.isListening, !host.isPaused, !host.isStopping,
             options.bilibiliNodes.isEmpty, phase == .faults
         else { return }
@@ -61,7 +72,7 @@ extension World {
                 register(Neighbour.key(number: number), from: number, at: host)
             }
         case .register: register(Neighbour.twinKey, from: Neighbour.original, at: host)
-        case .crash: break
+        case .die: break
         case .renewAsClone:
             var batch = Batch()
             let renewal = Renewal(key: batch.store(Neighbour.twinKey.packed))
@@ -74,12 +85,13 @@ extension World {
     /// Nil for the machine of a provider.
     func port(ofNeighbour number: Int) -> Probe.Result? {
         if number < Neighbour.original { return nil }
-        return number == Neighbour.original && hasTwinCrashed ? .refused(port: 80) : .open
+        guard number == Neighbour.original, hasTwinDied else { return .open }
+        return options.faults.contains(.twinOutage) ? .unknown : .refused(port: 80)
     }
 
     private func register(_ key: InstanceKey, from number: Int, at host: Host) {
         var batch = Batch()
-        let content = Names.content(provider: number, revision: 0)
+        let content = Neighbour.content(number: number, options)
         let registration = Registration(key: key, content: content, status: .up)
         perform(.register(registration), from: number, at: host, &batch)
     }

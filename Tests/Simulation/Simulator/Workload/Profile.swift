@@ -60,6 +60,8 @@ struct Profile {
     ]
 
     var hasChecks: Bool { probe != nil || ttl != nil }
+    /// Whether only heartbeats and the port show that the instance lives.
+    var isByLease: Bool { !hasChecks && !isPermanent }
 
     /// The same, but a flaky service is asked by gRPC's health protocol instead of HTTP.
     var overGRPC: Profile {

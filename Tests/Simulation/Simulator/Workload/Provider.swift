@@ -21,6 +21,8 @@ struct Provider {
     let key: InstanceKey
     /// The zone in `key`.
     let zone: Int
+    /// The number in its first address. Providers share a machine only in a small env.
+    let machine: Int
     let profile: Profile
     /// The host that the provider asks. At first it is in the provider's home zone.
     var host: Int

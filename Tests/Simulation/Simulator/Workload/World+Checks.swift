@@ -23,9 +23,10 @@ extension World {
     }
 
     func carryOut(_ run: CheckRun, from host: Host) {
-        guard let index = Int(run.check.host.split(separator: ".")[3]) else {
+        guard let machine = Int(run.check.host.split(separator: ".")[3]) else {
             return fail("world", "\(host.name) checks what is no provider")
         }
+        let index = Names.provider(machine: machine, port: Int(run.check.port))
         var random = SplitMix64(seed: run.id, stream: UInt64(now.nanoseconds))
         if phase == .faults, random.chance(30) {
             let input = Input.checked(run.id, .interrupted)
@@ -35,20 +36,17 @@ extension World {
                 at: now + TimeSpan.millisecond)
         }
         if let port = port(ofNeighbour: index) {
-            let input = Input.checked(run.id, port == .open ? .connected : .failed("refuses"))
+            let input = Input.checked(run.id, CheckRun.Result(port))
             return queue.push(
                 .input(host: host.index, incarnation: host.incarnation, input),
-                at: now + TimeSpan.millisecond)
+                at: now + (port == .unknown ? run.check.timeout : TimeSpan.millisecond))
         }
         let provider = providers[index]
-        let isUp = provider.state == .alive
+        let (isUp, port) = (provider.state == .alive, port(of: provider, from: host))
+        if provider.profile.isByLease { see(.checkedPort(provider: index, port)) }
         let result: CheckRun.Result =
-            if !provider.profile.hasChecks, !provider.profile.isPermanent {
-                switch port(of: provider, from: host) {
-                case .open: .connected
-                case .refused: .failed("refuses connections")
-                case .unknown: .timedOut("does not answer")
-                }
+            if provider.profile.isByLease {
+                CheckRun.Result(port)
             } else if network.isCut(machine: index, from: host)
                 || provider.profile.service == .hanging
             {
@@ -64,5 +62,15 @@ extension World {
         queue.push(
             .input(host: host.index, incarnation: host.incarnation, .checked(run.id, result)),
             at: now + delay)
+    }
+}
+
+extension CheckRun.Result {
+    fileprivate init(_ port: Probe.Result) {
+        switch port {
+        case .open: self = .connected
+        case .refused: self = .failed("refuses connections")
+        case .unknown: self = .timedOut("does not answer")
+        }
     }
 }

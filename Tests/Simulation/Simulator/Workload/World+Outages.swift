@@ -34,12 +34,13 @@ struct PowerLoss {
     let seed: UInt64
     var zone: Int?
     var app: Int?
+    var machine: Int?
     var permille = 1_000
 
     func hits(_ provider: Provider) -> Bool {
         var random = SplitMix64(seed: seed, stream: UInt64(provider.index))
         return zone ?? provider.zone == provider.zone && app ?? provider.app == provider.app
-            && random.chance(permille)
+            && machine ?? provider.machine == provider.machine && random.chance(permille)
     }
 }
 

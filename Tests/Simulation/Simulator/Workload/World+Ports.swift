@@ -11,6 +11,9 @@ struct ProviderProcess {
     /// When the process started, and the time in which it listens.
     var started = TimeSpan.max
     var listening = TimeSpan.zero..<TimeSpan.zero
+    /// When the port of the living process was last closed.
+    var closed = TimeSpan.min..<TimeSpan.min
+    var dropsPackets = false
     var hasEverEnded = false
     var connection: Connection?
 }
@@ -39,6 +42,7 @@ extension World {
         let isSlow = portRandom.chance(300)
         let delay = isSlow ? portRandom.time(.zero...40 * TimeSpan.second) : .zero
         providers[index].process.started = now
+        providers[index].process.dropsPackets = false
         providers[index].process.listening = now + delay..<TimeSpan.max
     }
 
@@ -83,17 +87,21 @@ extension World {
         let isDropping = now > options.seconds * TimeSpan.second / 2
         return switch provider.firewall {
         case _ where network.isCut(machine: provider.index, from: host): .unknown
+        case _ where provider.process.dropsPackets: .unknown
         case .rejects: .refused(port: 80)
         case .beginsToDrop where isDropping: .unknown
+        case _ where provider.process.closed.contains(now): .refused(port: 80)
         default: provider.process.listening.contains(now) ? .open : .refused(port: 80)
         }
     }
 
     func carryOut(_ probe: Probe, from host: Host) {
         let digits = probe.addresses[0].split { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: ":") }
-        guard let index = Int(String(decoding: digits[4], as: UTF8.self)) else {
+        let numbers = digits.compactMap { Int(String(decoding: $0, as: UTF8.self)) }
+        guard numbers.count == 4 else {
             return fail("world", "\(host.name) probes what is no provider")
         }
+        let index = Names.provider(machine: numbers[2], port: numbers[3])
         let result = port(ofNeighbour: index) ?? port(of: providers[index], from: host)
         trace.add(now, host.name, "probes", "p\(index): \(result)")
         if index < providers.count { see(.probed(host, provider: index, result)) }

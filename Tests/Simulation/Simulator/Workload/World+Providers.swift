@@ -18,6 +18,11 @@ extension World {
             if options.faults.contains(.farClients) {
                 (home, zone) = (index < 3 ? 1 : 0, index < 2 ? 1 : 0)
             }
+            let machine = index / options.instancesPerMachine
+            if options.faults.contains(.smallEnv) {
+                home = machine % options.nodes.count
+                zone = home
+            }
             let app = random.number(0...options.apps - 1)
             let near = hosts.filter { $0.zone == home }
             let kind = Int((options.seed &+ UInt64(index)) % UInt64(Profile.all.count))
@@ -26,10 +31,11 @@ extension World {
             var provider = Provider(
                 index: index, app: app,
                 key: Names.instance(app: app, zone: Host.zoneName(zone), provider: index),
-                zone: zone, profile: hasChecks ? profile : .plain,
+                zone: zone, machine: machine, profile: hasChecks ? profile : .plain,
                 host: near[random.number(0...near.count - 1)].index, random: random)
             provider.nextChange = provider.random.time(.zero...10 * TimeSpan.second)
             providers.append(provider)
+            providerIndexes[provider.key] = index
             if !options.isQuiet { wake(index, at: provider.nextChange) }
         }
         for index in 0..<options.watchers {
@@ -118,6 +124,16 @@ extension World {
         }
     }
 
+    func die(_ index: Int, afterHeartbeatTo host: Host, delay: TimeSpan) {
+        move(index, to: host.index)
+        providers[index].lastSign = now
+        let provider = providers[index]
+        send(
+            .renew(provider.key), from: .provider(index, serial: provider.serial),
+            to: hosts[provider.host], after: delay)
+        act(index, .die)
+    }
+
     private func perform(_ index: Int, _ operation: Provider.Operation) {
         providers[index].serial += 1
         providers[index].operation = operation
@@ -131,7 +147,7 @@ extension World {
                     Registration(
                         key: provider.key,
                         content: Names.content(
-                            provider: index, revision: provider.revision,
+                            provider: index, machine: provider.machine, revision: provider.revision,
                             declared: provider.profile.declared),
                         status: provider.status))
             case .renew: .renew(provider.key)

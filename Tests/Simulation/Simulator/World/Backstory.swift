@@ -104,6 +104,6 @@ enum Backstory {
 
 extension Options {
     var hasRestarts: Bool {
-        !faults.isDisjoint(with: [.crashes, .stops, .outages, .blackouts, .lostStores])
+        !faults.isDisjoint(with: [.crashes, .stops, .outages, .blackouts, .lostStores, .restarts])
     }
 }

@@ -95,6 +95,21 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case loadTests = "load-tests"
     /// A machine crashes while its clone sends heartbeats under the same name.
     case twins
+    /// The machine of `twins` loses its power instead, so its probes time out.
+    case twinOutage = "twin-outage"
+    /// Operators edit and update dead and living instances; see `Mishap`. No fault either.
+    case edits
+    /// Ports close and open again, and the machines of dead providers drop packets.
+    case ports
+    /// Providers die while a heartbeat is under way to another node.
+    case lastHeartbeats = "last-heartbeats"
+    /// One node or all nodes restart within seconds, while some machines may lose their network.
+    case restarts
+    /// A few providers share machines, of which one or two lose their power.
+    case smallEnv = "small-env"
+
+    /// The kinds that put crash reports to the test. They come with `kills`.
+    static let ofCrashes: [FaultKind] = [.edits, .ports, .lastHeartbeats, .restarts]
 
     /// Kinds that no seed has unless they are asked for. Some of them are beyond the guarantees.
     static let asked: Set<FaultKind> = [.stalls, .wildClocks, .blackouts, .balancer]
@@ -107,7 +122,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// The kinds whose plan is drawn once, and that come with another kind or with a past.
     static let once: Set<FaultKind> = [
         .outages, .brokenNode, .correctedClock, .thinLinks, .successors, .farClients,
-        .closedFirewall, .longOutage, .movers, .loadTests, .twins,
+        .closedFirewall, .longOutage, .movers, .loadTests, .twins, .twinOutage, .smallEnv,
     ]
 
     /// Kinds that are drawn together, each with the same chance. The others have a stream of their
@@ -115,7 +130,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     static let drawnTogether = allCases.filter {
         ![.startupProtection, .schedules, .releases, .actions, .traffic, .slowLinks].contains($0)
             && ![.oldStores, .lostStores, .mirrors].contains($0) && !once.contains($0)
-            && !asked.contains($0) && !ofHealth.contains($0)
+            && !asked.contains($0) && !ofHealth.contains($0) && !ofCrashes.contains($0)
     }
 
     /// Faults under which a link neither works nor fails, or nodes take long to catch up.
@@ -168,6 +183,7 @@ enum Fault {
     case migrant(Migrant.Action, host: Int)
     case mover(Mover.Action, host: Int)
     case neighbour(Neighbour.Action, host: Int)
+    case mishap(Mishap, lot: Int, host: Int)
     /// All providers lose their connections.
     case restartProxy
     /// A provider does something now; for scripts.

@@ -137,6 +137,19 @@ struct FaultPlan {
         case .twins:
             faults += Neighbour.drawTwins(options, hostCount: hosts.count, &random)
         case .kills: add(from, .restartProxy)
+        case .edits, .ports, .lastHeartbeats:
+            for _ in 0..<(kind == .lastHeartbeats ? 3 : 6) {
+                let (lot, host) = (random.number(0...999), random.number(0...hosts.count - 1))
+                let mishap = Mishap.draw(kind, &random)
+                add(random.time(TimeSpan.second...end), .mishap(mishap, lot: lot, host: host))
+            }
+        case .restarts: restart(random.chance(500) ? [host] : Array(hosts.indices), from, &random)
+        case .smallEnv:
+            for machine in [host, other + 1].prefix(random.number(1...2)) {
+                // By then every provider has sent a heartbeat.
+                let time = random.time(35 * TimeSpan.second...50 * TimeSpan.second)
+                add(time, .power(PowerLoss(seed: 0, machine: machine), isOff: true))
+            }
         case .firewalls:
             add(from, .firewall(from: host, to: other, isOn: true))
             add(until, .firewall(from: host, to: other, isOn: false))
@@ -150,8 +163,20 @@ struct FaultPlan {
             }
         case .bilibiliNodes, .loss, .duplication, .delays, .skew, .drift, .lateStarts, .clientLoss,
             .garbage, .fewSeeds, .tightLimits, .startupProtection, .balancer, .stores, .releases,
-            .checks, .slowLinks, .oldStores:
+            .checks, .slowLinks, .oldStores, .twinOutage:
             break
+        }
+    }
+
+    /// A provider that loses its network at the restart is known only from the stores.
+    private mutating func restart(_ nodes: [Int], _ time: TimeSpan, _ random: inout SplitMix64) {
+        for node in nodes {
+            add(time, .crash(node))
+            add(time + random.time(.nanosecond...2 * TimeSpan.second), .start(node))
+        }
+        let share = random.chance(300) ? 400 : 0
+        for provider in 0..<Self.providersMax where random.chance(share) {
+            for host in hosts.indices { cut(provider: provider, host, time, .max) }
         }
     }
 

@@ -32,6 +32,7 @@ final class Host {
     var isPaused = false
     /// When the process last went on after a pause.
     var resumed = TimeSpan.min / 2
+    var lastStep = TimeSpan.zero
     var isHalfOpen = false
     var defect: Defect?
     var extraDelay: TimeSpan = .zero

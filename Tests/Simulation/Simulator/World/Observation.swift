@@ -35,7 +35,11 @@ enum Observation {
     /// The process of a provider is about to end.
     case killed(provider: Int)
     case probed(Host, provider: Int, Probe.Result)
-    /// The same for the machine that has a clone, and the response to the clone's heartbeat.
+    /// A node checks the port of an overdue instance.
+    case checkedPort(provider: Int, Probe.Result)
+    /// A provider's registration or heartbeat has come to a node of any kind.
+    case called(Host, provider: Int)
+    /// A probe of the machine that has a clone, and the response to the clone's heartbeat.
     case probedTwin(Host, Probe.Result)
     case cloneRenewed(Host, isFound: Bool)
     case checked(Host, provider: Int)

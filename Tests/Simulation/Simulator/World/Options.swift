@@ -122,6 +122,7 @@ package struct Options: Sendable {
         if !faults.isEmpty, !faults.contains(.thinLinks), neighbours.chance(100) {
             faults.insert(.loadTests)
         }
+        drawDeaths()
         var disks = SplitMix64(seed: seed, stream: 20)
         if faults.contains(.stores), bilibiliNodes.isEmpty,
             faults.isDisjoint(with: Self.hidingStores)
@@ -136,6 +137,43 @@ package struct Options: Sendable {
                 faults.insert(.longOutage)
             }
         }
+    }
+
+    /// Some worlds are about dead instances alone, and a third of the others with `kills` get some
+    /// of the same faults.
+    private mutating func drawDeaths() {
+        var random = SplitMix64(seed: seed, stream: 32)
+        if faults.contains(.twins), random.chance(500) { faults.insert(.twinOutage) }
+        guard !faults.isEmpty,
+            faults.isDisjoint(with: [.thinLinks, .brokenNode, .correctedClock, .farClients])
+        else { return }
+        switch random.number(0...99) {
+        case 0..<2: return addSmallEnv()
+        case 2..<10:
+            faults = faults.intersection([.drift, .slowLinks, .releases]).union([.kills, .stores])
+            (bilibiliNodes, ceiling, seconds) = ([], TimeSpan.hour, max(seconds, 90))
+            changeInterval = 3 * changeInterval
+        case 10..<40 where faults.contains(.kills): break
+        default: return
+        }
+        for kind in FaultKind.ofCrashes where random.chance(500) { faults.insert(kind) }
+        if !faults.contains(.stores) { faults.remove(.restarts) }
+    }
+
+    /// Nothing else happens, so that the lost machines alone have overdue instances.
+    private mutating func addSmallEnv() {
+        faults = faults.intersection([.kills, .stores, .drift]).union([.smallEnv])
+        (bilibiliNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
+        (providers, seconds, changeInterval) = (6 + providers / 2, 120, 1_000 * TimeSpan.day)
+    }
+
+    var instancesPerMachine: Int { faults.contains(.smallEnv) ? 1 + Int(seed % 3) : 1 }
+
+    /// Whether every hang-up and every message arrives within a second.
+    var isPrompt: Bool {
+        let harmless: [FaultKind] = [.stores, .releases, .edits, .ports, .lastHeartbeats]
+        return faults.subtracting(harmless + (link.loss == 0 ? [.slowLinks] : []))
+            .isSubset(of: CrashChecker.healthy)
     }
 
     /// Beside these, a node may rightly fail to learn its peers' history, or to refill its store.
@@ -255,6 +293,7 @@ package struct Options: Sendable {
         added.append(kind)
         // These two are judged only beside the faults that they have chosen.
         if kind != .slowLinks { faults.subtract([.brokenNode, .correctedClock]) }
+        faults.remove(.smallEnv)
         var random = SplitMix64(seed: seed, stream: 7)
         switch kind {
         case .stalls:
@@ -287,6 +326,10 @@ package struct Options: Sendable {
             if nodes.count == 1 { nodes = [1, min(nodes[0], 2)] }
             addFarClients()
         case .twins: faults.formUnion([.checks, .kills])
+        case .twinOutage: faults.formUnion([.checks, .kills, .twins])
+        case .edits, .ports, .lastHeartbeats: faults.insert(.kills)
+        case .restarts: faults.formUnion([.kills, .stores])
+        case .smallEnv: addSmallEnv()
         case .kills: if random.chance(500) { faults.formIntersection(CrashChecker.healthy) }
         default: break
         }

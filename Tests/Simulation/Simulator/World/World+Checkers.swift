@@ -7,6 +7,8 @@ extension World {
         if faults.contains(.thinLinks) { all += [BatchChecker(), PacingChecker()] }
         if faults.contains(.movers) { all.append(MoverChecker()) }
         if faults.contains(.twins) { all.append(TwinChecker()) }
+        if faults.contains(.kills) { all.append(CrashReportChecker()) }
+        if faults.contains(.smallEnv) { all.append(SmallEnvChecker()) }
         if faults.contains(.mirrors) { all.append(CopyChecker()) }
         if faults.contains(.stores) {
             all += [StoreChecker(), DurabilityChecker()]
@@ -31,7 +33,7 @@ extension World {
         if faults.contains(.kills) {
             return [
                 CrashChecker(), LeaseChecker(), ResurrectionChecker(), TimestampChecker(),
-                WatcherChecker(), ReplacementChecker(), BoundChecker(),
+                WatcherChecker(), ReplacementChecker(), BoundChecker(), SignChecker(),
             ]
         }
         if faults.contains(.wildClocks) { return [LiveChecker()] }

@@ -61,6 +61,7 @@ extension World {
         case .mover(let action, let host): carryOut(action, at: hosts[host])
         case .successor(let action, let host): carryOut(action, at: hosts[host])
         case .neighbour(let action, let host): carryOut(action, at: hosts[host])
+        case .mishap(let mishap, let lot, let host): carryOut(mishap, lot: lot, at: hosts[host])
         case .restartProxy: for index in providers.indices { hangUp(index) }
         case .act(let provider, let action): act(provider, action)
         }

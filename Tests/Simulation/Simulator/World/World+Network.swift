@@ -39,6 +39,12 @@ extension World {
         }
         if host.isHalfOpen || isCalledOff(message) { return }
         trace.fold(UInt64(host.index))
+        switch (message.sender, message.content) {
+        case (.provider(let index, _), .client(.register)),
+            (.provider(let index, _), .client(.renew)):
+            see(.called(host, provider: index))
+        default: break
+        }
         switch host.process {
         case .none: break
         case .own: receive(decode(message), at: host)
@@ -109,7 +115,10 @@ extension World {
     }
 
     /// Sends a request of a client. If the network loses it, there is no answer.
-    func send(_ request: ClientRequest, from sender: Message.Sender, to host: Host) {
+    func send(
+        _ request: ClientRequest, from sender: Message.Sender, to host: Host,
+        after wait: TimeSpan = .zero
+    ) {
         if case .provider(let index, _) = sender, network.isCut(machine: index, from: host) {
             return
         }
@@ -117,7 +126,7 @@ extension World {
         queue.push(
             .arrived(
                 host: host.index, Message(sender: sender, content: .client(request), sent: now)),
-            at: now + delay)
+            at: now + wait + delay)
     }
 
     func host(at address: String) -> Host? { hosts.first { $0.address == address } }

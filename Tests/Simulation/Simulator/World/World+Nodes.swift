@@ -14,6 +14,7 @@ extension World {
         var effects: [Effect] = []
         own.node.step(batch, at: moment, effects: &effects)
         stepCount += 1
+        host.lastStep = now
         if stepCount.isMultiple(of: 50) { own.node.checkInvariants() }
         // The checkers see a write before its answer, which may come in the same step.
         if let writing { written(own.node.held(writing.key)) }

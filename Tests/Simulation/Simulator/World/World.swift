@@ -20,6 +20,7 @@ package final class World {
     var network: Network
     var slowLinks: SlowLinks?
     var providers: [Provider] = []
+    var providerIndexes: [InstanceKey: Int] = [:]
     var watchers: [Watcher] = []
     var oracle = Oracle()
     var trace: Trace
@@ -43,7 +44,7 @@ package final class World {
     var actingHost: Host?
     /// The code of the last response to a request that has no sender.
     var operatorCode = 0
-    var hasTwinCrashed = false
+    var hasTwinDied = false
 
     package struct Failure: Error, Sendable {
         package let check: String
