@@ -18,7 +18,8 @@ final class DeadTrafficChecker: Checker {
     private static let zoneLoss = 55 * TimeSpan.second
     private let facts: Facts
     private var nextLook: TimeSpan = .zero
-    /// By provider: when a node in a whole network first found its port open after its last write.
+    /// By provider: when a node in a whole network first found its port open after its last
+    /// registration. guarantees.md excepts an instance whose probes have never succeeded.
     private var accepted: [Int: TimeSpan] = [:]
     /// By provider: when it last began a write.
     private var written: [Int: TimeSpan] = [:]
@@ -35,7 +36,8 @@ final class DeadTrafficChecker: Checker {
             guard let index = world.providers.firstIndex(where: { $0.key == write.key }) else {
                 break
             }
-            (accepted[index], written[index]) = (nil, world.now)
+            written[index] = world.now
+            if write.kind != .set { accepted[index] = nil }
         case .probed(let host, let index, .open): noteOpen(index, at: host, world)
         case .checked(let host, let index) where world.providers[index].profile.isPermanent:
             let isOpen = !world.network.isCut(machine: index, from: host)

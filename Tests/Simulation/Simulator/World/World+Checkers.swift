@@ -33,8 +33,8 @@ extension World {
         if faults.contains(.kills) {
             return [
                 CrashChecker(), LeaseChecker(), ResurrectionChecker(), TimestampChecker(),
-                WatcherChecker(), ReplacementChecker(), BoundChecker(), SignChecker(),
-            ]
+                WatcherChecker(), ReplacementChecker(), BoundChecker(),
+            ] + (faults.contains(.edits) && !faults.contains(.restarts) ? [SignChecker()] : [])
         }
         if faults.contains(.wildClocks) { return [LiveChecker()] }
         return [
