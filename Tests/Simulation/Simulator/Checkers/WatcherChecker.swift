@@ -12,12 +12,14 @@ final class WatcherChecker: Checker {
         guard case .ended = observation, world.now - world.lastChange > patience else { return nil }
         for watcher in world.watchers {
             let host = world.hosts[watcher.host]
-            // If the last instance went while the watcher was not polling, it is not told of the
-            // empty list.
             guard
                 let look = world.look(
                     at: Names.app(watcher.app), zone: watcher.zone, statuses: 1, on: host)
-            else { continue }
+            else {
+                guard missesEmptyList(watcher, at: host, world) else { continue }
+                return "w\(watcher.index) at \(host.name) keeps instances of the empty "
+                    + "app.\(watcher.app)"
+            }
             if watcher.signature != Names.signature(look) {
                 let zone = watcher.zone.isEmpty ? "" : " in \(watcher.zone)"
                 return "w\(watcher.index) at \(host.name) has not seen the last of "
@@ -26,5 +28,15 @@ final class WatcherChecker: Checker {
             }
         }
         return nil
+    }
+
+    /// http-api.md: the empty list may come only at the end of the next poll's wait. It need not
+    /// come for a timestamp of 0, or for a timestamp from before the node's start.
+    private func missesEmptyList(_ watcher: Watcher, at host: Host, _ world: World) -> Bool {
+        guard let source = watcher.source, source == (host.index, host.incarnation) else {
+            return false
+        }
+        return watcher.hasInstances && watcher.latest != 0
+            && world.now - world.lastChange > 2 * world.options.pollHold + TimeSpan.second
     }
 }

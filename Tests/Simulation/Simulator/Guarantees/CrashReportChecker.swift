@@ -37,7 +37,6 @@ final class CrashReportChecker: Checker {
         var ending: (report: Report, time: TimeSpan, host: Host, incarnation: Int)?
     }
 
-    private static let saveTime = 2 * TimeSpan.second
     private static let spreading = 2 * TimeSpan.second
     /// A bilibili node does not say how old a heartbeat is, so a heartbeat this late counts as new.
     private static let relayTime = 4 * TimeSpan.second
@@ -58,7 +57,11 @@ final class CrashReportChecker: Checker {
         case .received(_, _, let request):
             if case .peer(let peer) = request.request { note(peer, world) }
         case .replied(_, _, let reply): note(reply.outcome, world)
-        case .stopped(let host): keepSaved(at: host, world)
+        case .stopped(let host):
+            showings[host.index] = showings[host.index]?.filter {
+                world.hasSaved(since: $0.value.since, at: host)
+            }
+            loading.insert(host.index)
         case .judged(let host, let verdict):
             loading.remove(host.index)
             if verdict != .load { showings[host.index] = nil }
@@ -126,18 +129,6 @@ final class CrashReportChecker: Checker {
             guard let index = world.providerIndexes[key] else { continue }
             histories[index, default: History()][keyPath: event] = world.now
         }
-    }
-
-    /// guarantees.md demands a store, and excepts what a node had no time to write.
-    private func keepSaved(at host: Host, _ world: World) {
-        let canSave =
-            world.hasStore(host) && !host.disk.isDoomed && !host.disk.isLost
-            && host.defect != .hungDisk && world.options.faults.isDisjoint(with: [.lostStores])
-        let lastRun = min(world.now, host.lastStep)
-        showings[host.index] = showings[host.index]?.filter {
-            canSave && lastRun - max($0.value.since, host.resumed) >= Self.saveTime
-        }
-        loading.insert(host.index)
     }
 
     // MARK: What nodes show

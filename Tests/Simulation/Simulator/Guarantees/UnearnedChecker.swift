@@ -15,14 +15,18 @@ final class UnearnedChecker: Checker {
     private let facts: Facts
     /// When the first node saw the failure, by the world's time.
     private var times: [Failure: TimeSpan] = [:]
-    /// By host and instance: the time of the failure that the node has shown last.
-    private var shown: [Int: [InstanceKey: TimeSpan]] = [:]
+    /// By host and instance: when the failure that the node has shown last was first seen, and
+    /// when this node showed it.
+    private var shown: [Int: [InstanceKey: (seen: TimeSpan, since: TimeSpan)]] = [:]
 
     init(_ facts: Facts) { self.facts = facts }
 
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
-        case .started(let host): shown[host.index] = [:]
+        case .stopped(let host):
+            shown[host.index] = shown[host.index]?.filter {
+                world.hasSaved(since: $0.value.since, at: host)
+            }
         case .noted(let host, .checksChanged(let key, let health)):
             guard
                 ["503", "refuses connections"].contains(where: { health.reason.text.ends(with: $0) }
@@ -31,7 +35,10 @@ final class UnearnedChecker: Checker {
             let failure = Failure(key: key, version: health.since)
             // What a starting node is the first to show comes from its store, and may be old.
             if times[failure] == nil, host.isListening { times[failure] = world.now }
-            shown[host.index]?[key] = times[failure]
+            shown[host.index, default: [:]][key] = times[failure].map { ($0, world.now) }
+        case .noted(let host, .added(let instance)) where host.isListening:
+            // guarantees.md: a registration may be of another process. This node has no other.
+            shown[host.index]?[instance.key] = nil
         case .stepped(let host):
             for change in facts.changes {
                 if let what = judge(change, at: host, world) { return what }
@@ -47,7 +54,7 @@ final class UnearnedChecker: Checker {
         guard change.to == .up, !provider.profile.isByLease else { return nil }
         let what = "\(host.name) lists \(Names.text(provider.key)), which"
         if provider.profile.service == .hanging { return "\(what) has never passed" }
-        guard let seen = shown[host.index]?.removeValue(forKey: provider.key),
+        guard let seen = shown[host.index]?.removeValue(forKey: provider.key)?.seen,
             // A result that was under way when the failure began says nothing of it.
             facts.failingSince[provider.index] ?? .max < seen - 5 * TimeSpan.millisecond
         else { return nil }

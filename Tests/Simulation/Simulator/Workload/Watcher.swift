@@ -13,6 +13,7 @@ struct Watcher {
     var serial = 0
     var latest: Int64 = 0
     var signature: UInt64?
+    var hasInstances = false
     /// The process that gave the timestamp.
     var source: (host: Int, incarnation: Int)?
     /// Whether a poll is under way, so that the consumer can hang up.

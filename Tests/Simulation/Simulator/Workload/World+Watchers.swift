@@ -59,6 +59,7 @@ extension World {
                     + " from \(hosts[watchers[index].host].name)")
             watchers[index].latest = seen.latest
             watchers[index].signature = seen.signature
+            watchers[index].hasInstances = !seen.isEmpty
             watchers[index].source = (watchers[index].host, answer.incarnation)
         case (-304, _):
             trace.add(now, "w\(index)", "told", "nothing new")

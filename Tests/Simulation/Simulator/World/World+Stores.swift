@@ -7,6 +7,14 @@ extension World {
             && !Backstory.isWithoutStore(host, among: hosts.count, options)
     }
 
+    /// Whether the host's store must have what its node has known since `time`. guarantees.md
+    /// demands a store, and excepts what a node had no time to write.
+    func hasSaved(since time: TimeSpan, at host: Host) -> Bool {
+        hasStore(host) && !options.faults.contains(.lostStores) && !host.disk.isLost
+            && host.defect != .hungDisk
+            && host.lastStep - max(time, host.resumed) >= 2 * TimeSpan.second
+    }
+
     func firstInputs(of host: Host) -> [Input] {
         guard hasStore(host) else { return [.started] }
         guard var head = host.disk.stored else { return inputsAfterVerdict(of: host) }
