@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [FaultKind.kills, .checks])
+    @Test(arguments: [FaultKind.kills, .checks, .edits, .ports, .lastHeartbeats, .restarts])
     func `crashed and failing providers are found, and no healthy one`(kind: FaultKind) {
         for seed in 1...40 as ClosedRange<UInt64> {
             var options = Options(seed: seed)

@@ -71,7 +71,7 @@ final class CrashChecker: Checker {
     // MARK: Live instances
 
     /// A node that has not taken the registration of the present process may judge the one before
-    /// it.
+    /// it. guarantees.md lets a node that is catching up be wrong briefly.
     private func wronged(
         _ key: InstanceKey, _ host: Host, _ report: Health, _ world: World
     ) -> String? {

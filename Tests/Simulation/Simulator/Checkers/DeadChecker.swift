@@ -100,6 +100,7 @@ final class DeadChecker: Checker {
 
     private func leftOver(_ world: World) -> String? {
         // If a message was under way for long, the renewal in it looks more recent than it is.
+        // guarantees.md names delayed heartbeats.
         let delaying: Set<FaultKind> = [.delays, .slowNodes, .halfOpen, .garbage, .pauses]
         guard world.options.faults.isDisjoint(with: delaying) else { return nil }
         for host in world.hosts where host.own != nil {

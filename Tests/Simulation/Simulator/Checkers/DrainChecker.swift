@@ -62,6 +62,7 @@ final class DrainChecker: Checker {
         guard let own = host.own else { return [:] }
         // A drain in a store begins again if the clock was set back, so nodes differ on its end.
         // The time that a drain spends on a thin link does not count towards its length.
+        // guarantees.md names both.
         let faults = world.options.faults
         let mayEndLate =
             faults.isSuperset(of: [.stores, .wallSteps]) || faults.contains(.thinLinks)

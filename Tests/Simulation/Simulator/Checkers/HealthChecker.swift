@@ -50,7 +50,8 @@ final class HealthChecker: Checker {
         if let host = world.hosts.first(where: { missesRenewals($0, of: provider, aware, world) }) {
             return "\(host.name) gets no renewals of \(name), which is permanent"
         }
-        // Only crash detection finds that such an instance has died, and it may have missed that.
+        // Only crash detection finds that such an instance has died, and it may have missed that:
+        // guarantees.md excepts an instance whose probes have never succeeded.
         if provider.state == .dead, profile.probe == nil, profile.ttl == nil { return nil }
         // Its app may fail open.
         if timesOut, aware.contains(where: { $0.own?.node.healthSummary.isInMassTimeout == true }) {

@@ -47,6 +47,7 @@ final class ResurrectionChecker: Checker {
             if registers[place]?.time != instance.registered { remember(register: instance, place) }
         case .removed(let key):
             // A full table drops the tombstones of a load test, however recent they are.
+            // guarantees.md names tens of thousands of deregistrations.
             if key.app.isOfLoadTest, world.options.faults.contains(.tightLimits) { break }
             let place = place(host, key)
             cancelled[place] = max(cancelled[place] ?? .min, registers[place]?.version ?? .min)

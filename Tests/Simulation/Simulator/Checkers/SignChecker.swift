@@ -2,8 +2,8 @@ import DiscoveryBilibiliNodes
 import DiscoveryCore
 
 /// Checks the signs of life that nodes tell each other of: renewals and registrations of clients.
-/// No node tells of one that no client gave, so an edit or an update prolongs no lease. In a healthy
-/// network none is lost on the way to a node that needs it.
+/// No node tells of one that no client gave, so an edit or an update prolongs no lease. In a
+/// healthy network none is lost on the way to a node that needs it.
 final class SignChecker: Checker {
     let name = "signs"
 
@@ -141,6 +141,7 @@ final class SignChecker: Checker {
 
 extension FaultKind {
     /// Faults that can make a node believe that an instance renewed later than it did.
+    /// guarantees.md names delayed heartbeats, and leaves bilibili nodes out.
     static let makingYounger: Set<FaultKind> = [
         .bilibiliNodes, .garbage, .delays, .pauses, .stalls, .slowNodes, .halfOpen,
     ]

@@ -7,7 +7,7 @@ final class ActionChecker: Checker {
     let name = "actions"
     let seesSteps = true
 
-    /// How long a write may be in one node's memory alone.
+    /// How long a write may be in one node's memory alone, where guarantees.md lets it be lost.
     private static let syncTime = 3 * TimeSpan.second
 
     /// How far the clocks of two nodes may be apart.
@@ -16,7 +16,8 @@ final class ActionChecker: Checker {
     private enum OperatorAction: Equatable {
         /// `nil`: none is in effect. An action's value is the time at which it was taken.
         case known([UInt8]?)
-        /// The action was taken at a node that had missed the service's deregistration.
+        /// The action was taken at a node that had missed the service's deregistration, with which
+        /// guarantees.md lets it go.
         case unknown
     }
 

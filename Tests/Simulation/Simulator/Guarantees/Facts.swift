@@ -46,7 +46,7 @@ final class Facts: Checker {
     private var hearings: [[Hearing?]] = []
     private var drained: Set<InstanceKey> = []
     /// The highest version of each instance, and those whose last write has another: a clock was
-    /// behind, so that write may not count.
+    /// behind, so by guarantees.md that write may not count.
     private var versions: [InstanceKey: RecordVersion] = [:]
     private var misdated: Set<InstanceKey> = []
 
@@ -168,7 +168,7 @@ final class Facts: Checker {
     private func heard(_ request: PendingRequest, at host: Host, _ world: World) {
         guard case .provider(let index, _) = request.sender,
             case .client(let client) = request.request,
-            // Right after a pause, a request counts as being as old as the pause.
+            // guarantees.md, delayed heartbeats: a request may be as old as a pause just over.
             request.arrived >= host.resumed + TimeSpan.second,
             let gap = gapMax(of: world.providers[index], world)
         else { return }
@@ -180,7 +180,8 @@ final class Facts: Checker {
         hearings[host.index][index] = Hearing(since: old?.since ?? world.now, last: request.arrived)
         guard world.phase != .faults, firstHeardAfterPartition[index] == nil else { return }
         // A node passes no heartbeat to a peer that it has not met yet. If that peer has just asked
-        // for the instance, it may evict it, and the next heartbeat brings it back.
+        // for the instance, it may evict it, and the next heartbeat brings it back. guarantees.md
+        // names this among the delayed heartbeats.
         let lacksPeer = world.hosts.contains { peer in
             peer.index != host.index && peer.zone == host.zone
                 && world.report(of: peer.address, at: host)?.isReachable == false
@@ -224,8 +225,8 @@ final class Facts: Checker {
 }
 
 extension Options {
-    /// Whether the guarantees hold: all nodes are of this release or a later one, none loses what
-    /// it knew, and no fault outlasts the ceiling.
+    /// The conditions of guarantees.md: all nodes are of this release or a later one, none loses
+    /// what it knew, and no fault outlasts the ceiling.
     var isGuaranteed: Bool {
         bilibiliNodes.isEmpty && faults.isDisjoint(with: [.wildClocks, .stalls])
             && (faults.contains(.stores)
@@ -234,6 +235,6 @@ extension Options {
     }
 
     /// Whether a link either works or does not, and all nodes know each other. Only then can a
-    /// checker tell who talks to whom.
+    /// checker tell who talks to whom, and only then does guarantees.md give deadlines.
     var hasPlainLinks: Bool { faults.isDisjoint(with: FaultKind.blurringLinks) }
 }

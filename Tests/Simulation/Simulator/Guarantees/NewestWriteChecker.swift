@@ -5,7 +5,8 @@ import DiscoveryCore
 ///
 /// A write that only one node has is lost if that node evicts the instance and drops its tombstone.
 /// Such a write is also lost if the node is down for over 10 minutes and then restarts twice: a
-/// node holds the records of an outdated store only in memory.
+/// node holds the records of an outdated store only in memory. guarantees.md names both as further
+/// faults.
 final class NewestWriteChecker: Checker {
     let name = "newest-write"
 

@@ -11,7 +11,7 @@ final class OneLinkChecker: Checker {
     private static let reconnection = 6 * TimeSpan.second
     /// How long a path may take to bring back what was out or unknown: two rounds of anti-entropy.
     private static let comeback = 30 * TimeSpan.second
-    /// How often the other nodes probe an unlisted instance.
+    /// How often the other nodes probe an unlisted instance, as guarantees.md says.
     private static let slowProbes = TimeSpan.minute
     /// A thin link that is busy and has carried no batch for so long counts as cut.
     private static let stall = 15 * TimeSpan.second
@@ -55,7 +55,7 @@ final class OneLinkChecker: Checker {
         return nil
     }
 
-    /// A node that leaves the link idle has no excuse.
+    /// guarantees.md demands bandwidth. A node that leaves the link idle has no excuse.
     private func isStalled(from host: Host, to zone: Int, _ world: World) -> Bool {
         let since = world.now - Self.stall
         return world.slowLinks?.isThin == true && zone != host.zone

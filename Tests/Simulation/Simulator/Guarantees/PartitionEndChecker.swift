@@ -48,7 +48,8 @@ final class PartitionEndChecker: Checker {
         return nil
     }
 
-    /// Whether the node holds a status 2 that the provider has set, and has since ended.
+    /// Whether the node holds a status 2 that the provider has set, and has since ended. Such a
+    /// node is catching up, as guarantees.md allows.
     private func hasTakenEarlierWithdrawal(of provider: Provider, at host: Host, _ world: World)
         -> Bool
     {
@@ -59,6 +60,7 @@ final class PartitionEndChecker: Checker {
     }
 
     /// False if the node is about to take the instance out, for a reason that was true.
+    /// guarantees.md lets a node that is catching up be wrong briefly.
     private func isRightlyListed(_ provider: Provider, at host: Host, _ world: World) -> Bool {
         let profile = provider.profile
         let settled =

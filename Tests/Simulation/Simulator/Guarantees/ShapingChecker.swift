@@ -30,7 +30,8 @@ final class ShapingChecker: Checker {
         return nil
     }
 
-    /// Whether a warm-up may still change the instance's weight at this host.
+    /// Whether a warm-up may still change the instance's weight at this host. guarantees.md lets a
+    /// wrong clock prolong a rule.
     static func mayWarmUp(_ instance: Instance, at host: Host, _ world: World) -> Bool {
         !world.options.faults.isDisjoint(with: [.wallSteps, .wildClocks, .correctedClock])
             || host.clock.moment(at: world.now).wall - instance.servingSince < 2 * window

@@ -37,7 +37,7 @@ final class TrafficChecker: Checker {
         case .steered(let report):
             let (subject, rule) = (report.entry.subject, report.entry.rule)
             // An update is written when its node has asked the peers. Only that node can put the
-            // update in order with the rules that were given meanwhile.
+            // update in order with the rules that were given meanwhile, as guarantees.md says.
             if updates.contains(rule.reason), let other = last[subject]?.order.reason,
                 origins[other] != origins[rule.reason]
             {
