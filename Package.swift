@@ -133,7 +133,7 @@ let testSupport: [Target] = [
         dependencies: [
             "DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryWire", "CDiscoveryZlib",
         ],
-        path: "Tests/Simulation/Simulator", exclude: ["README.md", "FAULTS.md"],
+        path: "Tests/Simulation/Simulator", exclude: ["README.md", "FAULTS.md", "EXCUSES.md"],
         swiftSettings: .simulated),
     .executableTarget(
         name: "simulate", dependencies: ["Simulator", "DiscoveryCommandLine"],

@@ -25,7 +25,7 @@ import Testing
     @Test func `self-preservation begins as soon as a new node may evict`() {
         let node = TestNode()
         let hosts = (1...10).map { "h\($0)" }
-        for host in hosts { _ = node.register(host) }
+        for host in hosts { _ = node.register(host, addrs: ["http://\(host):80"]) }
         for turn in 1...3 {
             node.wait(25 * TimeSpan.second)
             for host in turn == 1 ? hosts : Array(hosts.dropFirst(3)) { _ = node.renew(host) }

@@ -220,7 +220,7 @@ import Testing
     @Test func `instances added during a partition replace none that renews on the other side`() {
         let cluster = TestCluster()
         let nodes = ["d1", "d2"].map { cluster.start($0, seeds: ["d1", "d2"]) }
-        var alive = ["far1": 1, "far2": 1, "near": 0]
+        var alive = ["far1": 1, "far2": 1, "far3": 1, "near": 0]
         func start(_ host: String, at node: Int) {
             alive[host] = node
             _ = nodes[node].register(host, addrs: ["http://\(host):80"])
@@ -238,7 +238,7 @@ import Testing
         cluster.wait(TimeSpan.second)
         for host in ["new1", "new2"] { start(host, at: 0) }
         run(seconds: 300)
-        #expect(nodes[0].hosts() == ["far1", "far2", "near", "new1", "new2"])
+        #expect(nodes[0].hosts() == ["far1", "far2", "far3", "near", "new1", "new2"])
     }
 
     @Test func `nothing is kept of vacancies and departures that are over`() {

@@ -228,11 +228,13 @@ extension Node {
     ) -> TimeSpan? {
         let overdueAfter = leases.overdueAfter(of: slot)
         guard renewal.age < min(overdueAfter, Changes.Renewal.ageMax) else {
+            if leases.heartbeats.isPresumed(slot) { return nil }
             let last = leases.heartbeats[slot]
             // A heartbeat looks later with each hop that it travels, which would prolong a TTL.
-            let time = renewal.age < Changes.Renewal.ageMax ? last.time : last.called
-            let isFit = time > step.now - overdueAfter && !leases.heartbeats.isPresumed(slot)
-            return isFit ? step.now - time : nil
+            let age =
+                renewal.age < Changes.Renewal.ageMax
+                ? last.age(at: step.now) : step.now - max(last.called, .longAgo)
+            return age < overdueAfter ? age : nil
         }
         let source: Heard.Source = changes.endsCrashReports ? .peer : .olderPeer
         noteHeartbeat(of: slot, by: source, age: renewal.age, from: changes.sender, in: &step)
@@ -252,9 +254,8 @@ extension Node {
             // If this node knows the record from anti-entropy, its zone has not got it yet.
             cluster.replicate([record.key], from: sender, at: step.now)
             // The record also has the age of the last heartbeat, which may be a later one.
-            if record.state != nil, let slot = registry.find(record.key) {
-                let source = Heard(in: record).source
-                noteHeartbeat(of: slot, by: source, age: record.age, from: sender, in: &step)
+            if record.state != nil, !record.isAgeEstimated, let slot = registry.find(record.key) {
+                noteHeartbeat(of: slot, by: .record, age: record.age, from: sender, in: &step)
             }
         case .same, .stale, .refused: break
         }

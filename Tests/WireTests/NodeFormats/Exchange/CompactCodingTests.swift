@@ -21,7 +21,10 @@ struct CompactCodingTests {
     @Test func `a heartbeat by digest takes ten bytes`() {
         var changes = Changes(isSameZone: false)
         changes.renewals = [heartbeat(7)]
-        #expect(bytes(changes) == [2, 0x0A, 14, 8, 0, 0x22, 10, 7, 0, 0, 0, 0, 0, 0, 0, 0xAC, 2])
+        #expect(
+            bytes(changes) == [
+                2, 0x0A, 16, 8, 0, 0x38, 1, 0x22, 10, 7, 0, 0, 0, 0, 0, 0, 0, 0xAC, 2,
+            ])
     }
 
     @Test func `heartbeats of both forms keep their positions`() throws {

@@ -35,11 +35,11 @@ import Testing
         let entry = Entries.Entry(key: Self.key.drain, version: 7, digest: 7)
         let query = EventQuery(app: AppKey(packed: [1, 0x65, 1, 0x61]), hostname: [0x68], since: 7)
         let table: [(Exchange, [UInt8])] = [
-            (.changes(Changes(isSameZone: false)), Bytes.hex("02 0a02 0800")),
+            (.changes(Changes(isSameZone: false)), Bytes.hex("02 0a04 0800 3801")),
             (
                 .changes(changes),
                 Bytes.hex(
-                    "02 0acc01 0801 1218", Self.keyField, "11", Self.seven, "18e807",
+                    "02 0ace01 0801 3801 1218", Self.keyField, "11", Self.seven, "18e807",
                     "1a47", Self.recordHead, "2a2a 0802 11", Self.seven, "19", Self.seven, "2214",
                     Bytes.content, "1a1d", Self.recordHead, "3200", "1a1d", Self.recordHead, "3a00",
                     "1a27", Self.recordHead, "420a 0805 1006 1a0172 220161")
