@@ -124,7 +124,7 @@ package struct Options: Sendable {
         }
         drawDeaths()
         var disks = SplitMix64(seed: seed, stream: 20)
-        if faults.contains(.stores), bilibiliNodes.isEmpty,
+        if faults.contains(.stores), bilibiliNodes.isEmpty, !faults.contains(.smallEnv),
             faults.isDisjoint(with: Self.hidingStores)
         {
             for kind in [.oldStores, .lostStores] as [FaultKind] where disks.chance(250) {
