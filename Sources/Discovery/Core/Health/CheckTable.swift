@@ -207,7 +207,9 @@ struct CheckTable {
     mutating func request(_ action: Action) { actions.append(action) }
 
     @inline(__always)
-    mutating func nextAction() -> Action? { actions.isEmpty ? nil : actions.popFirst() }
+    var hasActions: Bool { !actions.isEmpty }
+
+    mutating func nextAction() -> Action? { actions.popFirst() }
 
     mutating func takeNewlyFailed() -> [Slot] { exchange(&newlyFailed, with: []) }
 }

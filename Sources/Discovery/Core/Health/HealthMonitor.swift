@@ -2,7 +2,7 @@
 ///
 /// `DirectChecker` runs checks, `IndirectChecker` asks other nodes to, and `CheckTable` holds what
 /// they find. `TimeoutReview` reads all three to decide on time-outs, and has the checkers repeat
-/// runs. The node carries out the table's actions after each call.
+/// runs. The node carries out the table's actions.
 struct HealthMonitor {
     /// How the report in a record compares with the one that is held.
     enum Comparison { case same, newer, older }
@@ -57,6 +57,7 @@ struct HealthMonitor {
     mutating func noteSpareFiles(_ count: Int) { direct.noteSpareFiles(count) }
 
     @inline(__always)
+    var hasActions: Bool { table.hasActions }
     mutating func nextAction() -> CheckTable.Action? { table.nextAction() }
     mutating func takeNewlyFailed() -> [Slot] { table.takeNewlyFailed() }
 

@@ -1,18 +1,12 @@
 /// What each kind of change makes of an instance. `commit` puts the result into effect.
 extension Node {
-    /// A change of an instance that stays. A new condition is one more case.
+    /// A change of an instance that stays.
     enum Change {
         /// A newer version from its client, here or at a peer.
         case write(Record, Record.State, InstanceSpec, servingSince: WallTime)
-        case drain(isOn: Bool)
-        case crash(Health?)
-        /// `news`: what has changed the state; nil if nothing has, or another node records that.
-        case check(Health?, isPastRemoveAfter: Bool, news: Health?)
-        /// `news`: the same for the machine's record.
-        case machine(MachineRecords?, news: Health?)
-        case supersession(isOn: Bool)
-        /// An observation has changed that is no condition.
-        case liveness
+        /// `news`: the result that has changed the state of the checks; nil if none has, or another
+        /// node records that.
+        case conditions(Conditions, news: Health?)
         /// The key of the rule. A review publishes the exclusions and weights of an app together.
         case exclusion(InstanceKey?)
         case weight(ShapedWeight?)
@@ -32,15 +26,55 @@ extension Node {
             }
         }
 
-        var mayListAgain: Bool {
-            switch self {
-            case .check(_, isPastRemoveAfter: false, _), .supersession(isOn: false): true
-            default: false
-            }
+        func bearsOnHealth(of old: Instance) -> Bool {
+            guard case .conditions(let new, let news) = self else { return false }
+            let before = old.conditions
+            return news != nil || (new.crash, new.check) != (before.crash, before.check)
+                || new.isPastRemoveAfter != before.isPastRemoveAfter
         }
 
         /// The write that the change brings, if it is one.
         var record: Record? { if case .write(let record, _, _, _) = self { record } else { nil } }
+    }
+
+    /// What holds of an instance with this content, by its drain, its reports, its machine and its
+    /// copies. Exclusion and weight stay, because a review plans them for a whole app.
+    mutating func conditions(of slot: Slot, with content: InstanceContent, at now: Instant)
+        -> Conditions
+    {
+        let (held, entry) = (registry[slot], checks.entries.entry(of: slot))
+        var conditions = held.conditions
+        conditions.isDrained = registry.traffic.rules.isDrained(held.key)
+        conditions.crash = crashes.reports.shown(of: slot)
+        conditions.check = entry?.shownHealth
+        conditions.isPastRemoveAfter = entry?.isPastRemoveAfter == true
+        conditions.isSuperseded = registry.isSuperseded(slot)
+        conditions.machine = registry.machine(of: held.key, content)
+        conditions.liveness = liveness(of: slot, conditions, at: now)
+        return conditions
+    }
+
+    /// Called when something has changed that `conditions` reads. `commitConsequences` must follow.
+    mutating func refresh(_ slot: Slot, news: Health? = nil, in step: inout Step) {
+        let held = registry[slot]
+        var new = conditions(of: slot, with: held.content, at: step.now)
+        guard new != held.conditions || news != nil || hasOutdatedMark(held) else { return }
+        // Reviews pass unlisted instances by, so one gets its exclusion before it is listed again.
+        if held.isUnlisted, !new.isPastRemoveAfter, !new.isSuperseded,
+            case let rule = registry.exclusion(
+                of: held.key, held.content, in: registry.app(of: slot)),
+            rule != held.exclusion
+        {
+            apply(.exclusion(rule), to: slot, in: &step)
+            (new.exclusion, new.awaitsTraffic) = (rule, registry[slot].conditions.awaitsTraffic)
+        }
+        apply(.conditions(new, news: news), to: slot, in: &step)
+    }
+
+    /// A new drain of a drained instance changes the `DrainMark` that bilibili nodes get.
+    private mutating func hasOutdatedMark(_ held: Instance) -> Bool {
+        held.isOutByOperator && registry.traffic.rules.drain(of: held.key) != nil
+            && !bilibili.isAnnotated(held, registry.traffic.rules)
     }
 
     mutating func instance(after change: Change, at slot: Slot, in step: borrowing Step) -> Instance
@@ -53,8 +87,7 @@ extension Node {
             draft.servingSince = max(old.servingSince, servingSince)
             (draft.registered, draft.upSince) = (state.registered, state.upSince)
             draft.origin = registry.internOrigin(record.origin)
-            draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
-            draft.conditions.machine = registry.machine(of: record.key, spec.content)
+            draft.conditions = conditions(of: slot, with: spec.content, at: step.now)
             if registry.traffic.rules.hasTrafficRules, spec.content != old.content {
                 draft.conditions.exclusion = registry.exclusion(
                     of: old.key, spec.content, in: app)
@@ -68,18 +101,13 @@ extension Node {
                 old.isCritical
                 && BilibiliPeers.projectsOut(
                     draft, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
-        case .drain(let isOn):
-            draft.conditions.isDrained = isOn
-            bilibili.reissue(
-                &draft, for: .action, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
-        case .crash(let health): (draft.conditions.crash, draft.projection.isOut) = (health, false)
-        case .check(let health, let isPastRemoveAfter, _):
-            draft.conditions.check = health
-            draft.conditions.isPastRemoveAfter = isPastRemoveAfter
-            draft.projection.isOut = false
-        case .machine(let machine, _): draft.conditions.machine = machine
-        case .supersession(let isOn): draft.conditions.isSuperseded = isOn
-        case .liveness: break
+        case .conditions(let new, _):
+            draft.conditions = new
+            if change.bearsOnHealth(of: old) { draft.projection.isOut = false }
+            if new.isDrained != old.isDrained || hasOutdatedMark(old) {
+                bilibili.reissue(
+                    &draft, for: .action, at: slot, registry, hasPeer: cluster.hasBilibiliPeer)
+            }
         case .weight(let weight): draft.conditions.weight = weight
         case .start(let time): draft.servingSince = time
         case .exclusion(let rule):

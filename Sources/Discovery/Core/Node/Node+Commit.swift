@@ -20,6 +20,12 @@ extension Node {
         commitConsequences(in: &step)
     }
 
+    /// Puts a change of the instance's conditions into effect, if there is one.
+    mutating func commitConditions(of slot: Slot, news: Health? = nil, in step: inout Step) {
+        refresh(slot, news: news, in: &step)
+        commitConsequences(in: &step)
+    }
+
     /// Ends, because a consequence changes only what is out of date.
     mutating func commitConsequences(in step: inout Step) {
         while let consequence = consequences.popFirst() {
@@ -35,15 +41,6 @@ extension Node {
 
     /// Changes one instance, and queues the consequences for the others.
     mutating func apply(_ change: Change, to slot: Slot, in step: inout Step) {
-        // Reviews pass unlisted instances by, so one gets its exclusion before it is listed again.
-        if change.mayListAgain, case let held = registry[slot], held.isUnlisted {
-            let rule = registry.exclusion(of: held.key, held.content, in: registry.app(of: slot))
-            if rule != held.exclusion { replace(slot, after: .exclusion(rule), in: &step) }
-        }
-        replace(slot, after: change, in: &step)
-    }
-
-    private mutating func replace(_ slot: Slot, after change: Change, in step: inout Step) {
         let (old, app) = (registry[slot], registry.app(of: slot))
         let new = instance(after: change, at: slot, in: step)
 
@@ -68,15 +65,18 @@ extension Node {
         _ new: Instance, at slot: Slot, after change: Change, in step: inout Step
     ) {
         let (old, held) = (registry[slot], registry.slots[Int(slot)])
-        let (isStored, isShown) =
-            switch change {
-            case .liveness: (false, false)
-            case .start: (true, false)
-            case .supersession: (false, true)
-            case .exclusion, .weight:
-                (new.version != old.version || new.servingSince != old.servingSince, true)
-            default: (true, true)
-            }
+        var (isStored, isShown) = (true, true)
+        switch change {
+        case .conditions where new.version == old.version:
+            // Liveness is in no record and no list, and no record says that a copy is superseded.
+            isStored =
+                change.bearsOnHealth(of: old) || new.conditions.machine != old.conditions.machine
+            isShown = isStored || new.isSuperseded != old.isSuperseded
+        case .start: isShown = false
+        case .exclusion, .weight:
+            isStored = new.version != old.version || new.servingSince != old.servingSince
+        default: break
+        }
         registry.replace(
             slot, with: new,
             renewed: change.record.map { max(held.renewed, step.wall - $0.age) },
@@ -100,35 +100,31 @@ extension Node {
             step.logSlips(of: new)
         case .exclusion: cluster.replicateToBilibili(new.key, at: now)
         case .weight: break
-        case .drain:
-            cluster.replicateToBilibili(new.key, at: now)
-            announce(app, version: step.version, at: now)
-        case .crash, .check:
-            if new.contentHash == old.contentHash, new.isUnlisted == old.isUnlisted {
+        case .conditions:
+            if new.version != old.version { cluster.replicateToBilibili(new.key, at: now) }
+            if (new.version, new.contentHash, new.isUnlisted)
+                == (old.version, old.contentHash, old.isUnlisted)
+            {
                 registry.dropViews(app)
             } else {
                 announce(app, version: step.version, at: now)
                 if new.isUnlisted { watches.prune(app, &registry) }
             }
-            if old.projection.isOut
-                || BilibiliPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer)
+            if change.bearsOnHealth(of: old),
+                old.projection.isOut
+                    || BilibiliPeers.isOutdated(slot, registry, hasPeer: cluster.hasBilibiliPeer)
             {
                 consequences.append(.projection(slot))
             }
-        case .supersession:
-            announce(app, version: step.version, at: now)
-            watches.prune(app, &registry)
         case .reissue:
             cluster.replicateToBilibili(new.key, at: now)
             registry.dropViews(app)
-        case .machine where new.contentHash != old.contentHash,
-            .write where new.contentHash != old.contentHash:
+        case .write where new.contentHash != old.contentHash:
             announce(app, version: step.version, at: now)
         case .write where new.mayHaveRestarted(since: old):
             registry.dropViews(app)
             watches.noteRestart(in: app, at: now)
-        case .write, .version, .redated, .machine, .liveness, .start:
-            registry.dropViews(app)
+        case .write, .version, .redated, .start: registry.dropViews(app)
         }
     }
 

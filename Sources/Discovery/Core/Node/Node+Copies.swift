@@ -11,19 +11,12 @@ extension Node {
     /// See `Consequence.copies`.
     mutating func reviewCopies(of instances: [Instance], in app: AppIndex, in step: inout Step) {
         let near = instances.flatMap { registry.counterparts(of: $0.key, $0.content, in: app) }
-        for slot in Set(near).sorted() { reviewCopy(at: slot, in: &step) }
+        for slot in Set(near).sorted() { refresh(slot, in: &step) }
     }
 
     mutating func setAddressesOverlap(_ overlap: Bool, in step: inout Step) {
         if exchange(&registry.addressesOverlap, with: overlap) == overlap { return }
-        for slot in registry.allSlots { reviewCopy(at: slot, in: &step) }
+        for slot in registry.allSlots where registry[slot].key.isOfCopy { refresh(slot, in: &step) }
         commitConsequences(in: &step)
-    }
-
-    private mutating func reviewCopy(at slot: Slot, in step: inout Step) {
-        let isSuperseded = registry.isSuperseded(slot)
-        if isSuperseded != registry[slot].isSuperseded {
-            apply(.supersession(isOn: isSuperseded), to: slot, in: &step)
-        }
     }
 }

@@ -116,7 +116,7 @@ extension Node {
             successors.noteDeparture(of: key, at: step.moment)
         }
         updateUncounted(slot)
-        commit(.crash(new), to: slot, in: &step)
+        commitConditions(of: slot, in: &step)
         if let new, old == nil { step.log(.critical(key, new)) }
         if new == nil { step.log(.recovered(key)) } else { reviewLiveness(of: slot, in: &step) }
     }

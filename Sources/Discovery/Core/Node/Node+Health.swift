@@ -17,18 +17,11 @@ extension Node {
         }
     }
 
-    /// Must follow each call of the monitor that can change an entry.
+    /// Follows each input, and a call of the monitor whose result the same input reads.
     mutating func carryOutCheckActions(in step: inout Step) {
         while let action = checks.nextAction() {
             switch action {
-            case .show(let slot, let news):
-                let (entry, held) = (checks.entries.entry(of: slot), registry[slot].conditions)
-                let (health, isPast) = (entry?.shownHealth, entry?.isPastRemoveAfter == true)
-                guard (health, isPast) != (held.check, held.isPastRemoveAfter) || news != nil else {
-                    reviewOwnLiveness(of: slot, in: &step)
-                    continue
-                }
-                commit(.check(health, isPastRemoveAfter: isPast, news: news), to: slot, in: &step)
+            case .show(let slot, let news): commitConditions(of: slot, news: news, in: &step)
             case .note(let fact, let slot): note(fact, of: slot, in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot):
@@ -100,7 +93,6 @@ extension Node {
             response.request = UInt32(position)
             responses.append(response)
         }
-        carryOutCheckActions(in: &step)
         return responses
     }
 }

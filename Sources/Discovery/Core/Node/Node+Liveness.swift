@@ -38,14 +38,7 @@ extension Node {
     /// Called when an observation has changed that is no condition of the instance.
     mutating func reviewLiveness(of slot: Slot, in step: inout Step) {
         reviewPort(of: slot, in: &step)
-        reviewOwnLiveness(of: slot, in: &step)
-    }
-
-    mutating func reviewOwnLiveness(of slot: Slot, in step: inout Step) {
-        let held = registry[slot]
-        if liveness(of: slot, held.conditions, at: step.now) != held.liveness {
-            commit(.liveness, to: slot, in: &step)
-        }
+        commitConditions(of: slot, in: &step)
     }
 
     /// Called when the lease of the instance is new, or has been renewed.

@@ -8,10 +8,10 @@ extension Node {
         for host in contents.flatMap({ ExternalIDs($0)?.hosts ?? [] }) {
             for slot in registry.machines.services(of: host, env: env) {
                 let held = registry[slot]
-                let machine = registry.machine(of: held.key, held.content)
-                if machine != held.conditions.machine {
-                    apply(.machine(machine, news: news), to: slot, in: &step)
+                if let news {
+                    step.record(registry.machine(of: held.key, held.content), of: held, from: news)
                 }
+                refresh(slot, in: &step)
             }
         }
     }

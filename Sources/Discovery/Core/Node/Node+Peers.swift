@@ -120,11 +120,9 @@ extension Node {
         case .checkResponses(let checkResponses):
             let address = cluster.address(of: peer)
             checks.takeResponses(checkResponses, from: address, leases.heartbeats, in: &step)
-            carryOutCheckActions(in: &step)
         case .zoneResults(let page):
             let address = cluster.address(of: peer)
             checks.take(page, from: address, registry, leases.heartbeats, at: step.now)
-            carryOutCheckActions(in: &step)
         case .sync(let request, let reply):
             cluster.finishSync(request, with: peer, reply, records, in: &step)
         case nil: break

@@ -174,15 +174,13 @@ extension Node {
 
     /// Checks all running counts by counting again. O(n): only tests call this.
     package func checkInvariants() {
+        var node = self
         for slot in registry.allSlots {
-            let (conditions, entry) = (registry[slot].conditions, checks.entries.entry(of: slot))
-            precondition(
-                conditions.crash == crashes.reports.shown(of: slot)
-                    && conditions.check?.state ?? .passing == entry?.state ?? .passing
-                    && conditions.isSuperseded == registry.isSuperseded(slot)
-                    && conditions.machine
-                        == registry.machine(of: registry[slot].key, registry[slot].content),
-                "a condition is not committed")
+            let held = registry[slot]
+            var derived = node.conditions(of: slot, with: held.content, at: pauses.lastStep)
+            // A sweep brings the liveness of many instances up to date over several steps.
+            derived.liveness = held.liveness
+            precondition(derived == held.conditions, "a condition is not committed")
         }
         leases.checkInvariants()
         crashes.checkInvariants()

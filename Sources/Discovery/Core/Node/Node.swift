@@ -176,9 +176,7 @@ package struct Node {
         case .probesAllowed(let rule):
             crashes.allow(rule)
             checks.allowProbes(rule)
-        case .checked(let id, let result):
-            checks.checked(id, result, leases.heartbeats, in: &step)
-            carryOutCheckActions(in: &step)
+        case .checked(let id, let result): checks.checked(id, result, leases.heartbeats, in: &step)
         case .spareFiles(let count): checks.noteSpareFiles(count)
         case .checksAllowed(let rule): checks.allowChecks(rule)
         case .storeFound(let stored): find(stored, in: &step)
@@ -197,6 +195,7 @@ package struct Node {
             watches.stop(&registry, in: &step)
             feed.refuseAll(Self.stopping, in: &step)
         }
+        if checks.hasActions { carryOutCheckActions(in: &step) }
     }
 
     private mutating func reconfigure(_ new: NodeSettings, in step: inout Step) {

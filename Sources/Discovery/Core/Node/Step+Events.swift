@@ -7,28 +7,28 @@ extension Step {
         switch change {
         case .write(let record, _, let spec, _):
             if !old.holdsSame(spec.content, spec.status) { recordWrite(record, from: old, to: new) }
-        case .crash(let crash?):
-            guard old.conditions.crash == nil else { return }
-            record(
-                .critical, key, version: new.version, origin: crash.observer,
-                text: crash.reason.text, at: crash.since.time)
-        case .crash(nil): record(.recovered, key, version: new.version)
-        case .check(_, _, let news):
+        case .conditions(let conditions, let news):
+            if let crash = conditions.crash, old.conditions.crash == nil {
+                record(
+                    .critical, key, version: new.version, origin: crash.observer,
+                    text: crash.reason.text, at: crash.since.time)
+            } else if conditions.crash == nil, old.conditions.crash != nil {
+                record(.recovered, key, version: new.version)
+            }
             if let news { record(news.state, news.reason.text, of: key, from: news) }
-        case .machine(let machine, let news):
-            let obstacle = machine?.obstacle
-            guard let news, (obstacle == nil) != (old.conditions.machine?.obstacle == nil) else {
-                return
-            }
-            // A record that is removed has the version of its last write, however old that is.
-            guard let obstacle else {
-                return record(.passing, key, version: news.since, origin: news.observer)
-            }
-            record(.critical, Self.text(ofObstacle: obstacle), of: key, from: news)
         // A rule is one event, however many instances it moves.
-        case .drain, .exclusion: break
-        case .supersession, .liveness, .weight, .start, .version, .redated, .reissue: break
+        case .exclusion, .weight, .start, .version, .redated, .reissue: break
         }
+    }
+
+    /// `news`: the change of the machine's record.
+    mutating func record(_ machine: MachineRecords?, of old: Instance, from news: Health) {
+        if (machine?.obstacle == nil) == (old.conditions.machine?.obstacle == nil) { return }
+        // A record that is removed has the version of its last write, however old that is.
+        guard let obstacle = machine?.obstacle else {
+            return record(.passing, old.key, version: news.since, origin: news.observer)
+        }
+        record(.critical, Self.text(ofObstacle: obstacle), of: old.key, from: news)
     }
 
     /// What a Consul client reports of a TTL check is a change of health, or only a note.
@@ -74,7 +74,7 @@ extension Node.Change {
     var news: Health? {
         switch self {
         case .write(let record, _, _, _): Health(writeOf: record.version, at: record.origin)
-        case .check(_, _, let news), .machine(_, let news): news
+        case .conditions(_, let news): news
         default: nil
         }
     }

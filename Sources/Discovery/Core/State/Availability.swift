@@ -1,4 +1,4 @@
-/// What holds of an instance besides what its client has said. Each has one producer.
+/// What holds of an instance besides what its client has said; see `Node.conditions`.
 package struct Conditions: Equatable, Sendable {
     /// An operator keeps the instance out of traffic.
     package var isDrained = false

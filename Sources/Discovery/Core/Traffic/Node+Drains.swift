@@ -88,11 +88,7 @@ extension Node {
 
     /// Gives the instance the condition that its drain says.
     mutating func applyDrain(of key: InstanceKey, in step: inout Step) {
-        guard let slot = registry.find(key) else { return }
-        let (held, isOn) = (registry[slot], registry.traffic.rules.isDrained(key))
-        // A new drain of a drained instance changes the `DrainMark` that bilibili nodes get.
-        if held.isDrained == isOn, bilibili.isAnnotated(held, registry.traffic.rules) { return }
-        commit(.drain(isOn: isOn), to: slot, in: &step)
+        if let slot = registry.find(key) { commitConditions(of: slot, in: &step) }
     }
 
     /// Gives the drain of a service to the service's new key. `isMove`: the old key has no instance

@@ -83,11 +83,14 @@ extension Node {
     private mutating func time(of change: Change, to slot: Slot) -> WallTime? {
         var rule = registry[slot].exclusion
         switch change {
-        case .write, .check: return change.news?.since.time
-        case .crash:
-            let end = crashes.reports.latest(of: slot)?.health.since.time
-            return end ?? registry.slots[Int(slot)].renewed
-        case .drain: rule = registry[slot].key.drain
+        case .write: return change.news?.since.time
+        case .conditions(let new, let news):
+            if new.crash != registry[slot].conditions.crash {
+                let end = crashes.reports.latest(of: slot)?.health.since.time
+                return end ?? registry.slots[Int(slot)].renewed
+            }
+            guard new.isDrained != registry[slot].isDrained else { return news?.since.time }
+            rule = registry[slot].key.drain
         case .exclusion: break
         default: return nil
         }
