@@ -8,30 +8,26 @@ final class SmallEnvChecker: Checker {
 
     private static let slack = 5 * TimeSpan.second
 
+    /// Whether half of the env or of a zone has been overdue at some node.
+    private var isHalfLost = false
+
     func see(_ observation: Observation, _ world: World) -> String? {
         switch observation {
-        case .noted(let host, .protectionEntered(let scope, let overdue, let expected, _))
-        where areFewLost(in: scope.zone, world):
+        case .noted(let host, .protectionEntered(_, let overdue, let expected, _)):
+            isHalfLost = 2 * overdue >= expected
+            if isHalfLost { return nil }
             return "\(host.name) begins self-preservation for \(overdue) of \(expected) instances, "
                 + "which are on at most two machines"
-        case .stepped(let host):
+        case .stepped(let host) where !isHalfLost:
             let deadline = world.now - world.options.lease - Self.slack
             let kept = world.providers.first {
                 $0.hasBeenOff && $0.lastSign < deadline && world.instance($0.key, on: host) != nil
             }
-            guard let kept, world.hosts.allSatisfy({ areFewLost(in: $0.zoneName, world) }) else {
-                return nil
+            return kept.map {
+                "\(host.name) keeps \(Names.text($0.key)) after its lease, although at most two "
+                    + "machines are lost"
             }
-            return "\(host.name) keeps \(Names.text(kept.key)) after its lease, although at most "
-                + "two machines are lost"
         default: return nil
         }
-    }
-
-    /// `zone`: nil for the whole env.
-    private func areFewLost(in zone: String?, _ world: World) -> Bool {
-        let all = world.providers.filter { zone == nil || Host.zoneName($0.zone) == zone }
-        let lost = all.count { $0.state != .alive }
-        return lost == 0 || 2 * lost < all.count
     }
 }

@@ -31,12 +31,13 @@ final class WatcherChecker: Checker {
     }
 
     /// http-api.md: the empty list may come only at the end of the next poll's wait. It need not
-    /// come for a timestamp of 0, or for a timestamp from before the node's start.
+    /// come for a timestamp of 0 or from before the node's start, nor in the node's first minute.
     private func missesEmptyList(_ watcher: Watcher, at host: Host, _ world: World) -> Bool {
         guard let source = watcher.source, source == (host.index, host.incarnation) else {
             return false
         }
+        let since = max(world.lastChange, host.opened + TimeSpan.minute)
         return watcher.hasInstances && watcher.latest != 0
-            && world.now - world.lastChange > 2 * world.options.pollHold + TimeSpan.second
+            && world.now - since > 2 * world.options.pollHold + TimeSpan.second
     }
 }

@@ -32,6 +32,8 @@ final class Host {
     var isPaused = false
     /// When the process last went on after a pause.
     var resumed = TimeSpan.min / 2
+    /// When the port was last opened.
+    var opened: TimeSpan = .zero
     var lastStep = TimeSpan.zero
     var isHalfOpen = false
     var defect: Defect?

@@ -113,7 +113,7 @@ extension World {
         if host.isPaused {
             return host.inbox.append(.listened(host: host.index, incarnation: incarnation))
         }
-        host.isListening = true
+        (host.isListening, host.opened) = (true, now)
         trace.add(now, host.name, "listens", "")
         see(.rewired)
         var batch = Batch()
@@ -196,7 +196,7 @@ extension World {
                 host.calledOff.insert(call)
             case .answer(let id, let reply): answer(id, reply, host)
             case .listen:
-                host.isListening = true
+                (host.isListening, host.opened) = (true, now)
                 trace.add(now, host.name, "listens", "")
                 queue.push(
                     .bilibiliTicked(host: host.index, incarnation: host.incarnation), at: now)
