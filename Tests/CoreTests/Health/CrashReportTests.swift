@@ -109,16 +109,29 @@ import Testing
         #expect(critical == Array(repeating: seconds < 4, count: 3))
     }
 
-    @Test(arguments: [Probe.Result.unknown, .open])
-    func `a withdrawal by a node of 2.0 counts only if the port is open`(result: Probe.Result)
-        throws
-    {
+    @Test func `a node of 2.0 can report a crash, but not withdraw it`() throws {
         let version = try #require(nodes[1].held("a")?.version)
-        nodes[1].hear([report(version)], isSameZone: false)
-        #expect(nodes[1].held("a")?.isCritical == true)
+        nodes[1].hear([report(version)])
         nodes[1].hear([report(version, .none)])
-        run(result)
-        #expect(nodes[1].held("a")?.isCritical == (result != .open))
+        run(.open)
+        #expect(nodes[1].held("a")?.isCritical == true)
+    }
+
+    @Test func `the late end of a crash does not outrank the next crash`() {
+        for other in ["d1", "d3"] { cluster.cut("d2", other) }
+        crash()
+        nodes[1].renew("a", on: 2)
+        run(.open)
+        nodes[0].renew("a", on: 1)
+        run(.open)
+        let first = Health(.critical, reason: .portRefuses(1), observer: [], since: 1)
+        crash()
+        let registered = nodes[1].held("a")?.registered ?? .epoch
+        let late = CrashReport(health: first, registered: registered, age: 4 * TimeSpan.second)
+        nodes[1].hear([Record(key: key("a").health, version: 1, kind: .crash(late))])
+        cluster.cuts = []
+        cluster.wait(15 * TimeSpan.second)
+        #expect(critical == [true, true, true])
     }
 
     @Test func `a port that opens again ends no crash`() {

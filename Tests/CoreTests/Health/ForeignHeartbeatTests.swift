@@ -51,6 +51,22 @@ import Testing
         #expect(codes == [0, 0, 0, isAlive ? 0 : -404])
     }
 
+    @Test func `one time-out lets no clone take the name a lease later`() {
+        let node = TestNode()
+        node.allowProbes()
+        var registration = Registration(key: key("a"), content: content(addrs: ["a"]), status: .up)
+        registration.channel = Channel(id: 1, source: (0, machine))
+        node.send { id, _ in .requested(id, .register(registration)) }
+        node.run(TimeSpan.second) { _ in .open }
+        node.renew("a", on: 2, from: clone)
+        node.run(TimeSpan.second) { _ in .unknown }
+        for _ in 0..<4 {
+            node.run(30 * TimeSpan.second) { _ in .open }
+            _ = node.renew("a", sender: .otherZone)
+        }
+        #expect(node.renew("a", on: 2, from: clone)?.code == 0)
+    }
+
     @Test(arguments: [CheckRun.Result.status(503), .timedOut("does not answer"), .status(200)])
     func `only the machine itself renews an instance whose check fails`(result: CheckRun.Result) {
         let rig = CheckRig()

@@ -130,7 +130,8 @@ private func leases(slots: UInt32) -> Leases {
             detector.advance(registry, leases, work: 1_024, in: &now)
             guard case .probe(let probe)? = now.effects.first else { return .some(.none) }
             let found = detector.probed(probe.id, [result], leases, in: &now)
-            if case .fact(.refuses(let reason), _) = found { return reason } else { return nil }
+            guard case .finding(.portRefuses(let port), _) = found else { return nil }
+            return .portRefuses(port)
         }
         detector.watch(
             registry[0], at: 0, on: Channel(id: 1, source: (0, 1)), leases, now: instant(0))

@@ -55,17 +55,17 @@ extension CheckTable {
     mutating func takePortOutcome(_ outcome: CheckOutcome?, isOff: Bool, of index: Int) {
         let entry = self[index]
         switch (outcome, entry.latest?.health.state) {
-        case (.passed, nil), (.passed, .critical): request(.note(.accepts, entry.slot))
+        case (.passed, nil), (.passed, .critical): request(.note(.portAccepts, entry.slot))
         case (.failed, .passing): noteRefusal(of: entry)
         // Nothing else would end the crash.
         case (.skipped, .critical) where !entry.source.isOfOtherNode(than: origin) && isOff:
-            request(.note(.accepts, entry.slot))
+            request(.note(.portAccepts, entry.slot))
         default: break
         }
     }
 
     mutating func noteRefusal(of entry: CheckedInstance) {
-        request(.note(.refuses(.portRefuses(entry.checks[0].port)), entry.slot))
+        request(.note(.portRefuses(entry.checks[0].port), entry.slot))
     }
 
     /// Called with a client's registration. The report travels in the same record as the instance,

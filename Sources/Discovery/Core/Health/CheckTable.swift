@@ -7,7 +7,7 @@ struct CheckTable {
         /// The entry has changed in a way that consumers may see. `news`: for the event.
         case show(Slot, news: Health?)
         /// An implicit check has found the port open or closed.
-        case note(PortFact, Slot)
+        case note(Finding, Slot)
         /// The record of the instance has changed, although its version has not.
         case persist(Slot)
         case replicate(Slot)

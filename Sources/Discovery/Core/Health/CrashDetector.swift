@@ -19,14 +19,14 @@ struct CrashDetector {
     enum Discovery {
         /// The instance's ports accept for the first time: the position of the first such address.
         case open(Slot, address: UInt8, source: Channel.Address)
-        case fact(PortFact, Slot)
+        case finding(Finding, Slot)
     }
 
     private var ports: PortWatches
     /// Where the clients call from whose ports have yet to accept. Never walked.
     private var sources: [Slot: Channel.Address] = [:]
-    /// Since when the probes that another machine's heartbeats prompt have had no response. Never
-    /// walked.
+    /// Since when the probes that another machine's heartbeats prompt have had no response. They
+    /// go on until one has, or the provider calls. Never walked.
     private var unanswered: [Slot: Instant] = [:]
     /// Nil: crash detection is off.
     private var rule: ProbeRule?
@@ -167,7 +167,9 @@ struct CrashDetector {
             let (age, lease) = (leases.heartbeats.age(of: slot, at: now), leases.length(of: slot))
             if age >= lease { return ports[slot].phase = .away }
             let late = Self.lateness(lease)
-            if age < late.after { return awaitRenewal(of: slot, leases, at: now) }
+            if age < late.after, unanswered[slot] == nil {
+                return awaitRenewal(of: slot, leases, at: now)
+            }
             ports[slot].phase = .suspected
             ports[slot].count = 1
             ports.enqueue(slot, in: age < late.after + late.pause ? .normal : .low)
@@ -184,7 +186,8 @@ struct CrashDetector {
         let late = Self.lateness(leases.length(of: slot))
         let left = late.after - leases.heartbeats.age(of: slot, at: now)
         ports[slot].phase = .proven
-        ports.schedule(slot, at: now + (left > .zero ? left : late.pause), now: now)
+        ports.schedule(
+            slot, at: now + (left > .zero && unanswered[slot] == nil ? left : late.pause), now: now)
     }
 
     mutating func probed(
@@ -210,13 +213,13 @@ struct CrashDetector {
         let refusing = open == 0 && refused == ports[slot].wasOpen ? port : nil
         if refusing == nil, reports.crash(of: slot) != nil {
             ports[slot].phase = .away
-            return open == 0 ? nil : .fact(.accepts, slot)
+            return open == 0 ? nil : .finding(.portAccepts, slot)
         }
         ports[slot].wasOpen |= open
         guard isConfirmed(slot, isRefusing: refusing != nil, leases, at: step.now), let refusing
         else { return nil }
         ports[slot].phase = .away
-        return .fact(.refuses(.portRefuses(refusing)), slot)
+        return .finding(.portRefuses(refusing), slot)
     }
 
     private mutating func prove(

@@ -22,7 +22,7 @@ extension Node {
         while let action = checks.nextAction() {
             switch action {
             case .show(let slot, let news): commitConditions(of: slot, news: news, in: &step)
-            case .note(let fact, let slot): note(fact, of: slot, in: &step)
+            case .note(let finding, let slot): note(finding, of: slot, in: &step)
             case .persist(let slot): registry.markUnsaved(slot)
             case .replicate(let slot):
                 cluster.replicate([registry[slot].key], as: .withdrawal, at: step.now)

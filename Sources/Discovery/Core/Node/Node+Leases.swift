@@ -23,7 +23,7 @@ extension Node {
         if let check = renewal.check {
             noteHeartbeat(of: slot, check: Int(check), in: &step)
         } else {
-            let source: Heard.Source =
+            let source: LastCall.Source =
                 isForeign ? .otherMachine : renewal.sender.isClient ? .provider : .olderPeer
             noteHeartbeat(of: slot, by: source, from: renewal.sender, in: &step)
         }
@@ -62,24 +62,25 @@ extension Node {
     /// Takes a heartbeat that was sent `age` ago, and passes it on if it is news.
     @inline(__always)
     mutating func noteHeartbeat(
-        of slot: Slot, by source: Heard.Source, age: TimeSpan = .zero, from sender: Sender,
+        of slot: Slot, by source: LastCall.Source, age: TimeSpan = .zero, from sender: Sender,
         in step: inout Step
     ) {
-        let known = leases.heartbeats.age(of: slot, at: step.now)
-        guard hear(Heard(source, age: step.aged(age)), of: slot, in: &step) else { return }
+        let call = LastCall(source, age: step.aged(age))
+        guard let known = noteLastCall(call, of: slot, in: &step) else { return }
         // The checking node of a TTL may be in another zone, and waits only half a second.
         let slack = checks.hasTTL(slot) ? .zero : leases.overdueAfter(of: slot) - known
         cluster.replicateRenewal(of: slot, from: sender, slack: slack, at: step.now)
     }
 
-    /// The only function that gives or prolongs a lease. Returns whether it has prolonged one.
+    /// The only function that gives or renews a lease. Returns the age of the heartbeat that was
+    /// known, if the call is later.
     @discardableResult
-    mutating func hear(_ heard: Heard, of slot: Slot, in step: inout Step) -> Bool {
+    mutating func noteLastCall(_ call: LastCall, of slot: Slot, in step: inout Step) -> TimeSpan? {
         guard leases.heartbeats[slot].isTracked else {
-            if slot != own.slot, !leases.isPermanent(slot) { grantLease(to: slot, heard, in: step) }
-            return false
+            if slot != own.slot, !leases.isPermanent(slot) { grantLease(to: slot, call, in: step) }
+            return nil
         }
-        let (age, known) = (heard.age, leases.heartbeats.age(of: slot, at: step.now))
+        let (age, known) = (call.age, leases.heartbeats.age(of: slot, at: step.now))
         if age < known {
             registry.renew(slot, wall: step.wall - age)
             // The store has the time of a heartbeat that was this old, or that is a machine's.
@@ -90,20 +91,20 @@ extension Node {
                 if !store.noteHeartbeat(of: slot, isInTime: isInTime) { registry.markUnsaved(slot) }
             }
         }
-        leases.renew(slot, at: step.now - age, by: heard.source)
+        leases.renew(slot, at: step.now - age, by: call.source)
         if age < known { noteSignOfLife(of: slot, in: &step) }
-        if !crashes.reports.isEmpty { reviewCrash(of: slot, after: heard, in: &step) }
-        return age < known
+        if !crashes.reports.isEmpty { reviewCrash(of: slot, after: call, in: &step) }
+        return age < known ? known : nil
     }
 
-    private mutating func grantLease(to slot: Slot, _ heard: Heard, in step: borrowing Step) {
+    private mutating func grantLease(to slot: Slot, _ call: LastCall, in step: borrowing Step) {
         let instance = registry[slot]
         // An instance that starts in the future has the time of a clock that is ahead.
         let isAhead = instance.upSince > step.wall + 2 * TimeSpan.second
         // A new registration arrives within a second, so the provider of an older one has renewed.
         leases.grant(
-            slot, of: instance.key, instance.declared, at: step.now - heard.age, by: heard.source,
-            hasRenewed: heard.age >= TimeSpan.second, claim: isAhead ? .nothing : .addressOrPlace)
+            slot, of: instance.key, instance.declared, at: step.now - call.age, by: call.source,
+            hasRenewed: call.age >= TimeSpan.second, claim: isAhead ? .nothing : .addressOrPlace)
         if instance.key.isOfNode { updateUncounted(slot) }
     }
 
@@ -111,7 +112,7 @@ extension Node {
     mutating func updateUncounted(_ slot: Slot) {
         if leases.isPermanent(slot) { return }
         let ofNode: UncountedReason? = registry[slot].key.isOfNode ? .node : nil
-        leases.setUncounted(crash(of: slot) == nil ? ofNode : .crashed, of: slot)
+        leases.setUncounted(crashes.reports.shown(of: slot) == nil ? ofNode : .crashed, of: slot)
     }
 
     /// The client has renewed one check here. Of several TTLs each has its own clock, and those

@@ -237,7 +237,7 @@ extension Node {
             if let merged = reinstate(record, in: &step) { return merged }
             spec = settings.spec(of: record.key, state)
         }
-        if let rejection = put(record, state, spec, Heard(in: record), in: &step) {
+        if let rejection = put(record, state, spec, LastCall(in: record), in: &step) {
             if case .refused(.overloaded, let message) = rejection {
                 step.log(.limitReached(message))
             }
@@ -288,7 +288,7 @@ extension Node {
     private mutating func reinstate(_ record: Record, in step: inout Step) -> Merged? {
         guard let state = record.state else { return nil }
         let spec = settings.spec(of: record.key, state)
-        guard put(record, state, spec, Heard(in: record), in: &step) == nil,
+        guard put(record, state, spec, LastCall(in: record), in: &step) == nil,
             let slot = registry.find(record.key)
         else {
             return nil

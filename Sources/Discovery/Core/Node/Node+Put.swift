@@ -1,13 +1,13 @@
 /// Stores a newer version of an instance, from a client, a peer or the store, and puts what it
 /// declares into effect.
 extension Node {
-    /// Returns a rejection if a limit is reached. `heard`: what the write shows of the provider.
+    /// Returns a rejection if a limit is reached. `call`: what the write shows of the provider.
     mutating func put(
-        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ heard: Heard,
+        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ call: LastCall,
         in step: inout Step
     ) -> Outcome? {
         guard let slot = registry.find(record.key) else {
-            return add(record, state, spec, heard, in: &step)
+            return add(record, state, spec, call, in: &step)
         }
         if spec.content.packed.count > registry[slot].content.packed.count,
             let rejection = rejectForMemory(in: &step)
@@ -15,7 +15,7 @@ extension Node {
             return rejection
         }
         replace(slot, record, state, spec, in: &step)
-        hear(heard, of: slot, in: &step)
+        noteLastCall(call, of: slot, in: &step)
         placeLease(of: slot)
         // A peer that has restarted registers the same content in a newer version. Consumers see
         // no change, but this node may call it again at once.
@@ -24,7 +24,7 @@ extension Node {
     }
 
     private mutating func add(
-        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ heard: Heard,
+        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ call: LastCall,
         in step: inout Step
     ) -> Outcome? {
         let key = record.key
@@ -45,7 +45,7 @@ extension Node {
             noteEndOfPermanence(in: cancel.version, at: step.now)
         }
         removals.forget(key)
-        hear(heard, of: slot, in: &step)
+        noteLastCall(call, of: slot, in: &step)
         placeLease(of: slot)
         if !spec.declaresNothing {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
@@ -64,7 +64,7 @@ extension Node {
         return nil
     }
 
-    /// The lease goes on as it was.
+    /// Takes the write for no heartbeat.
     mutating func replace(
         _ slot: Slot, _ record: Record, _ state: Record.State, _ spec: InstanceSpec,
         in step: inout Step
@@ -78,7 +78,7 @@ extension Node {
             before.lifetime != declared.lifetime
             || before.renewalInterval != declared.renewalInterval
         let isSameProcess = !isNewProcess && old.content.hasSameAddresses(as: spec.content)
-        let crash = isSameProcess ? self.crash(of: slot) : nil
+        let crash = isSameProcess ? shownCrash(of: slot) : nil
         if !isSameProcess || (before.lifetime == .permanent) != (declared.lifetime == .permanent) {
             hold(nil, on: slot, in: &step)
             forgetPorts(of: slot)
@@ -108,8 +108,7 @@ extension Node {
         commit(.write(record, state, spec, servingSince: start), to: slot, in: &step)
         if isNewProcess { noteRegistration(of: slot, in: step) }
         guard hasNewLease || hasNewChecks else { return }
-        // The update may have replaced the part that held the crash report.
-        if let crash { note(.refuses(crash.reason), of: slot, in: &step) }
+        if let crash { carryOver(crash, to: slot, in: &step) }
         regrade(slot, in: &step)
     }
 

@@ -97,19 +97,19 @@ extension Node {
             && old?.content.value(for: run) != state.content.value(for: run)
         let passed =
             mayDeclare && !isOtherProgram ? stored.map { checks.entries.passedChecks(of: $0) } : nil
-        let heard =
+        let call =
             stored.map { signOfLife(in: registration, spec, of: $0, at: step.now) }
-            ?? Heard(.provider)
+            ?? LastCall(.provider)
         let record = Record(
-            key: key, version: version, kind: .instance(state), origin: own.origin, age: heard.age)
+            key: key, version: version, kind: .instance(state), origin: own.origin, age: call.age)
         let succeedsCopy = mayDeclare && registry.hasServingCopy(of: key, state.content)
         let invalid = mayDeclare ? rejection(of: spec.declared, state) : nil
-        if let rejection = invalid ?? put(record, state, spec, heard, in: &step) {
+        if let rejection = invalid ?? put(record, state, spec, call, in: &step) {
             step.recordRejection(rejection, of: key, version: version)
             return rejection
         }
         guard let slot = stored ?? registry.find(key) else { return nil }
-        if heard.source == .provider, let channel = registration.channel {
+        if call.source == .provider, let channel = registration.channel {
             watchPorts(of: slot, on: channel, at: step.now)
         }
         if mayDeclare {
@@ -128,17 +128,17 @@ extension Node {
     /// An update is no heartbeat. It only starts the clock of a TTL that it adds.
     private mutating func signOfLife(
         in registration: Registration, _ spec: InstanceSpec, of slot: Slot, at now: Instant
-    ) -> Heard {
-        let nothing = Heard(.record, age: Record.noHeartbeat)
+    ) -> LastCall {
+        let nothing = LastCall(.record, age: Record.noHeartbeat)
         if registration.keepsExpiredTTL,
             checks.entries.entry(of: slot)?.hasExpiredTTL(leases.heartbeats, at: now) == true
         {
             return nothing
         }
-        guard registration.isUpdate else { return Heard(.provider) }
+        guard registration.isUpdate else { return LastCall(.provider) }
         let old = registry[slot].declared.checks
         let addsTTL = spec.declared.checks.contains { $0.kind == .ttl && !old.contains($0) }
-        return addsTTL ? Heard(.presumed) : nothing
+        return addsTTL ? LastCall(.presumed) : nothing
     }
 
     /// A client's registration as nodes keep it: without what a node has added to a list.

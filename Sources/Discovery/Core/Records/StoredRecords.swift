@@ -39,7 +39,10 @@ struct StoredRecords: Sendable {
         }
         state.openPort = openPorts[slot]
         state.heartbeatAges = heartbeats.checkAges(of: slot, at: now)
-        state.crash = crashReports.report(on: instance, at: slot, now: now)
+        // Whoever adds the instance from this record would show the crash without a probe.
+        if crashReports.crash(of: slot)?.isShown != false {
+            state.crash = crashReports.report(on: instance, at: slot, now: now)
+        }
         var record = Record(
             key: instance.key, version: instance.version, kind: .instance(state),
             origin: origins[instance.origin], age: heartbeats.age(of: slot, at: now))

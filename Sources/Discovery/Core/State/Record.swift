@@ -37,7 +37,7 @@ package struct Record: Equatable, Sendable {
         /// How long ago `health` was first reported.
         package var healthAge: TimeSpan = .zero
         package var timeoutReport: TimeoutReport?
-        /// Both are in no digest of an instance.
+        /// The open port and the crash report are in no digest of an instance.
         package var openPort: OpenPort?
         package var crash: CrashReport?
         package var amendment: Amendment?
@@ -86,7 +86,7 @@ package struct Record: Equatable, Sendable {
     package static let noHeartbeat = TimeSpan.day
     /// Whether this is the deregistration of a permanent instance, which is remembered for longer.
     package var isLasting = false
-    /// Whether `age` is only an estimate; see `Beginning` and `Heard.Source.presumed`.
+    /// Whether `age` is only an estimate; see `Beginning` and `LastCall.Source.presumed`.
     package var isAgeEstimated = false
     /// For an eviction in the store: the instance as it was last written.
     package var last: Last?
