@@ -192,19 +192,6 @@ import Testing
         #expect(test.hosts().isEmpty)
     }
 
-    @Test func `a crash outlasts the change to a permanent instance and back`() {
-        let address = "tcp://10.0.0.1:80"
-        test.register("a", on: 1, addrs: [address])
-        run(milliseconds: 1_000)
-        ports[address] = refused
-        test.close(1)
-        run(milliseconds: 1_000)
-        for lease in [Declarations.permanent, "90s"] {
-            test.update("a", Declarations.leaseKey, to: lease)
-            #expect(test.held("a")?.liveness == .failing, "with the lease \(lease)")
-        }
-    }
-
     @Test func `half of all instances crash, and go at the end of their leases`() {
         let hosts = (100..<300).map { "h\($0)" }
         for (index, host) in hosts.enumerated() { test.register(host, on: UInt32(index + 1)) }

@@ -88,6 +88,25 @@ import Testing
         #expect(rig.nodes.allSatisfy { $0.hosts() == Array(hosts[5...]) && !$0.isSelfPreserving })
     }
 
+    @Test(arguments: [false, true])
+    func `a crash outlasts the change to a permanent instance and back`(isEdit: Bool) {
+        for node in rig.nodes { node.send { _, _ in .probesAllowed { _ in .ifClientIs((0, 7)) } } }
+        rig.register("h0", lease: "")
+        run(seconds: 1)
+        rig.results["h0"] = .failed("refuses connections")
+        run(seconds: 16)
+        for lease in [Declarations.permanent, "1h"] {
+            if isEdit {
+                _ = rig["d2"].edit(
+                    "h0", addrs: ["http://h0:80"], metadata: [(Declarations.leaseKey, lease)])
+            } else {
+                rig["d2"].update("h0", Declarations.leaseKey, to: lease)
+            }
+            run(seconds: 5) { #expect(liveness("h0") == [.failing], "with the lease \(lease)") }
+        }
+        #expect(!rig["d2"].notes.contains { if case .recovered = $0 { true } else { false } })
+    }
+
     @Test func `a heartbeat from before a refusal does not end it`() throws {
         startWithLeases()
         renewing["h0"] = nil

@@ -152,6 +152,6 @@ extension Node {
         updateUncounted(slot)
         commitConditions(of: slot, in: &step)
         if let new, old == nil { step.log(.critical(key, new)) }
-        if new == nil { step.log(.recovered(key)) }
+        if new == nil, !leases.isPermanent(slot) { step.log(.recovered(key)) }
     }
 }

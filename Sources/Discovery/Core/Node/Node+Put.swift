@@ -79,10 +79,8 @@ extension Node {
             || before.renewalInterval != declared.renewalInterval
         let isSameProcess = !isNewProcess && old.content.hasSameAddresses(as: spec.content)
         let crash = isSameProcess ? shownCrash(of: slot) : nil
-        if !isSameProcess || (before.lifetime == .permanent) != (declared.lifetime == .permanent) {
-            hold(nil, on: slot, in: &step)
-            forgetPorts(of: slot)
-        }
+        if !isSameProcess { hold(nil, on: slot, in: &step) }
+        if !isSameProcess || declared.lifetime == .permanent { forgetPorts(of: slot) }
         let hasNewChecks = before.checksToRun != declared.checksToRun
         if hasNewChecks || !openPorts.holds(slot) { checks.unwatchPort(of: slot, in: &step) }
         let ages = hasNewChecks ? leases.heartbeats.checkAges(of: slot, at: step.now) : []
@@ -109,6 +107,7 @@ extension Node {
         if isNewProcess { noteRegistration(of: slot, in: step) }
         guard hasNewLease || hasNewChecks else { return }
         if let crash { carryOver(crash, to: slot, in: &step) }
+        if declared.lifetime == .permanent { hold(nil, on: slot, in: &step) }
         regrade(slot, in: &step)
     }
 

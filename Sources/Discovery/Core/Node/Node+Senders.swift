@@ -16,6 +16,14 @@ extension Node {
         machine(of: slot).map { $0 == source } ?? Source.isLoopback(source)
     }
 
+    /// Where the registration came from, which decides whom the nodes may call.
+    mutating func source(of slot: Slot) -> Source {
+        guard !checks.isChecked(slot), let port = openPorts[slot] else {
+            return checks.source(of: slot)
+        }
+        return Source(bytes: port.source)
+    }
+
     /// The address of the registration; nil if it is unknown or loopback.
     private mutating func machine(of slot: Slot) -> Channel.Address? {
         if let source = openPorts.machine(of: slot) { return source }

@@ -122,7 +122,7 @@ extension Node {
         state.actionVersions = plan.actionVersions
         state.amendment = registry.amendments[slot] ?? Amendment(registerVersion: old.version)
         state.amendment?.add(keys: plan.keys, hasStatus: plan.hasStatus)
-        state.source = checks.source(of: slot).bytes
+        state.source = source(of: slot).bytes
         state.checkHeaders = checks.entries.headers(of: slot, keptIn: plan.spec.declared.checks)
         var record = Record(
             key: old.key, version: step.nextVersion(after: old.version), kind: .instance(state),

@@ -168,8 +168,10 @@ extension Node {
         of registration: Registration, at stored: Slot?, into state: inout Record.State
     ) {
         var source = Source(registration.channel, at: own.origin)
-        if let stored, registration.basis != nil, checks.isChecked(stored) {
-            source = checks.source(of: stored)
+        if let stored, registration.basis != nil,
+            checks.isChecked(stored) || registration.isEdit && openPorts.holds(stored)
+        {
+            source = self.source(of: stored)
         }
         state.source = source.bytes
         state.checkHeaders =

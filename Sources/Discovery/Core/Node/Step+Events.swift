@@ -12,7 +12,9 @@ extension Step {
                 record(
                     .critical, key, version: new.version, origin: crash.observer,
                     text: crash.reason.text, at: crash.since.time)
-            } else if conditions.crash == nil, old.conditions.crash != nil {
+            } else if conditions.crash == nil, old.conditions.crash != nil,
+                new.declared.lifetime != .permanent
+            {
                 record(.recovered, key, version: new.version)
             }
             if let news { record(news.state, news.reason.text, of: key, from: news) }
