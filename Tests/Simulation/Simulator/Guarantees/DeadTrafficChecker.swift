@@ -103,6 +103,7 @@ final class DeadTrafficChecker: Checker {
         return provider.state == .alive && provider.status == .up
             && provider.profile.service == .healthy && !drained.contains(provider.key)
             && facts.failingSince[provider.index] == nil
+            && provider.process.closed.upperBound < settled
             && written[provider.index] ?? .max < settled
             && !facts.isMisdated(provider.key)
             && facts.pathSince(from: host, to: provider, world) ?? .max < settled
