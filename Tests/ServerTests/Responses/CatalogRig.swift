@@ -103,10 +103,13 @@ final class CatalogRig {
         }
     }
 
-    func commit(_ change: Node.Change, to key: InstanceKey) throws {
+    func change(_ instance: Instance, _ change: (inout Conditions) -> Void) throws {
+        let key = instance.key
+        var conditions = instance.conditions
+        change(&conditions)
         var step = Step(at: now)
         let slot = node.registry.find(key)
-        node.commit(change, to: try #require(slot), in: &step)
+        node.commit(.conditions(conditions, news: nil), to: try #require(slot), in: &step)
     }
 
     /// In a fixed order.

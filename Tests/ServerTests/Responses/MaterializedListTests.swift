@@ -71,11 +71,9 @@ import Testing
             observer: [], since: 1)
         switch (random.next() % 16, known) {
         case (0..<4, let known?): try rig.cancel(known.key)
-        case (4..<6, let known?): try rig.commit(.crash(any([health, health, nil])), to: known.key)
-        case (6, let known?):
-            try rig.commit(
-                .check(nil, isPastRemoveAfter: !known.isUnlisted, news: nil), to: known.key)
-        case (7, let known?): try rig.commit(.drain(isOn: !known.isDrained), to: known.key)
+        case (4..<6, let known?): try rig.change(known) { $0.crash = any([health, health, nil]) }
+        case (6, let known?): try rig.change(known) { $0.isPastRemoveAfter = !known.isUnlisted }
+        case (7, let known?): try rig.change(known) { $0.isDrained.toggle() }
         case (8, let known?):
             // Only the times change.
             try rig.run { _ in
