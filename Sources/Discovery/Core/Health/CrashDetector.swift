@@ -39,8 +39,8 @@ struct CrashDetector {
 
     mutating func allow(_ rule: @escaping ProbeRule) { self.rule = rule }
 
-    /// A crashed instance is probed only when `suspect` asks for it. A crash that has ended may have
-    /// been a firewall's, so the ports have to prove themselves again before the next report.
+    /// A crashed instance is probed only when `suspect` asks for it. A crash that has ended may
+    /// have been a firewall's, so the ports must prove themselves again before the next report.
     mutating func hold(_ entry: CrashReports.Entry?, on key: InstanceKey, at slot: Slot) {
         let wasShown = reports.shown(of: slot) != nil
         if let entry { reports.insert(entry, on: key, at: slot) } else { reports.remove(slot) }

@@ -79,7 +79,7 @@ package struct Changes: Equatable, Sendable {
     package var unreadable: [InstanceKey] = []
     /// Marks the ping of a node that judges its store. Even a waiting node responds to it.
     package var asksForPast = false
-    /// Whether the sender tells its peers when a heartbeat has ended a crash. A node of 2.0 does not.
+    /// Whether the sender reports that a heartbeat has ended a crash. A node of 2.0 does not.
     package var endsCrashReports = true
 
     package init(isSameZone: Bool) { self.isSameZone = isSameZone }
