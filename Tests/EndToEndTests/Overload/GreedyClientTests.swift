@@ -20,9 +20,9 @@ extension EndToEndTests.UnderLoad {
                 lease_seconds = 3
 
                 """, loops: 2)
-            #expect(try node.register("own").code == 0)
             let greedy = try node.connect(source: 2)
             try registerFat(100, by: greedy)
+            #expect(try node.register("own").code == 0)
             let unknown = (0..<200).map { "appid=unknown\($0)&latest_timestamp=0" }
             let hosts = (0..<1_000).map { _ in ("hostname", "h1") }
             let requests = [
@@ -157,7 +157,8 @@ extension EndToEndTests.UnderLoad {
 
         /// Registers instances of `fat.app`, whose metadata takes six times as much in an answer.
         private func registerFat(_ count: Int, by client: HTTPClient) throws {
-            let metadata = ("metadata", #"{"a":"\#(String(repeating: "<", count: 50_000))"}"#)
+            let text = String(repeating: "<", count: 50_000)
+            let metadata = ("metadata", #"{"discovery.lease":"1h","a":"\#(text)"}"#)
             for host in 0..<count {
                 let form = Form.register("h\(host)", [("appid", "fat.app"), metadata])
                 #expect(
