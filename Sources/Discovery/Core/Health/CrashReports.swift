@@ -15,7 +15,7 @@ struct CrashReports {
 
     private var crashes: [Slot: Entry] = [:]
     private var ends: [Slot: Entry] = [:]
-    /// Of the crashes. Versions are left out, as in 2.0.
+    /// The digests of the crashes. Versions are left out, as in 2.0.
     private(set) var digests = SlotDigests()
 
     /// Whether no crash is reported.

@@ -39,7 +39,7 @@ struct StoredRecords: Sendable {
         }
         state.openPort = openPorts[slot]
         state.heartbeatAges = heartbeats.checkAges(of: slot, at: now)
-        // Whoever adds the instance from this record would show the crash without a probe.
+        // A node that adds the instance from this record would show the crash without a probe.
         if crashReports.crash(of: slot)?.isShown != false {
             state.crash = crashReports.report(on: instance, at: slot, now: now)
         }
