@@ -15,6 +15,17 @@ import Testing
         }
     }
 
+    /// The machine has registered `a`, and a probe has found its port open.
+    private func nodeWithOpenPort() -> TestNode {
+        let node = TestNode()
+        node.allowProbes()
+        var registration = Registration(key: key("a"), content: content(addrs: ["a"]), status: .up)
+        registration.channel = Channel(id: 1, source: (0, machine))
+        node.send { id, _ in .requested(id, .register(registration)) }
+        node.run(TimeSpan.second) { _ in .open }
+        return node
+    }
+
     @Test(arguments: [0, 1], [false, true])
     func `a clone's heartbeat finds the crash, and then is not found`(at: Int, isLocal: Bool) {
         let cluster = TestCluster()
@@ -36,12 +47,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func `a clone is not found once the probes have timed out for a lease`(isAlive: Bool) {
-        let node = TestNode()
-        node.allowProbes()
-        var registration = Registration(key: key("a"), content: content(addrs: ["a"]), status: .up)
-        registration.channel = Channel(id: 1, source: (0, machine))
-        node.send { id, _ in .requested(id, .register(registration)) }
-        node.run(TimeSpan.second) { _ in .open }
+        let node = nodeWithOpenPort()
         var codes: [Int?] = []
         for _ in 0..<4 {
             codes.append(node.renew("a", on: 2, from: clone)?.code)
@@ -52,12 +58,7 @@ import Testing
     }
 
     @Test func `one time-out lets no clone take the name a lease later`() {
-        let node = TestNode()
-        node.allowProbes()
-        var registration = Registration(key: key("a"), content: content(addrs: ["a"]), status: .up)
-        registration.channel = Channel(id: 1, source: (0, machine))
-        node.send { id, _ in .requested(id, .register(registration)) }
-        node.run(TimeSpan.second) { _ in .open }
+        let node = nodeWithOpenPort()
         node.renew("a", on: 2, from: clone)
         node.run(TimeSpan.second) { _ in .unknown }
         for _ in 0..<4 {
