@@ -25,7 +25,7 @@ RACK = ("br1", "br2")
 SCALED_DOWN = tuple(f"bs{number}" for number in range(1, 9))
 # It dies during that mass time-out.
 BYSTANDER = "bx1"
-# Their heartbeats get lost, while their ports accept. Four are enough for self-preservation.
+# Their heartbeats get lost, while their ports accept.
 MUTED = ("aq1", "aq2", "aq3", "aq4")
 # Its zone has no nodes, so that an evacuation of the zone concerns one app only.
 REFUGE = "fm1"
@@ -258,6 +258,12 @@ TARGETS = (
            {"appid": "spill-from-rack", **SPILL_OVER}, idle_zone="a",
            weights={"am5": 70, RACK[1]: 60}),
 )
+
+# The idle instances of the levers count for self-preservation while they are most of the env. With
+# these instances, the muted machines start self-preservation without the help of another fault.
+MUTED_CROWD = tuple(
+    Instance(f"muted-{machine}-{port}", KINDS["lease"], machine, port, app="muted")
+    for machine in MUTED for port in (26000, 26010))
 
 
 def draw_instances(draw: random.Random) -> tuple[Instance, ...]:

@@ -12,7 +12,8 @@ import mirror
 import successor
 from agent import Agent, occasion
 from callers import Callers
-from cast import APP, HOSTS, MACHINES, NODES, TARGETS, ZONES, State, connect, ip_of, within
+from cast import (
+    APP, HOSTS, MACHINES, MUTED_CROWD, NODES, TARGETS, ZONES, State, connect, ip_of, within)
 from harness import DISCOVERY, Clock, Refused, command
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
 from neighbours import Neighbours
@@ -77,9 +78,13 @@ class Stage:
         self.meet_neighbours()
         self.pods = Pods(self.network, self.clock)
         self.wait_for(self.pods.unsettled)
+        # The guarantees are for nodes that have refilled.
+        time.sleep(max(0, self.stores.refill_end - time.monotonic()))
         self.wait_for(self.register_crowd)
         self.wait_for(self.steering.register)
-        for instance in itertools.chain(self.plan.instances, *(each.instances for each in TARGETS)):
+        muted = MUTED_CROWD if self.plan.shape == "outages" else ()
+        targeted = (instance for target in TARGETS for instance in target.instances)
+        for instance in itertools.chain(self.plan.instances, targeted, muted):
             self.providers[instance.name] = Provider(instance, self.network, self.clock)
             self.providers[instance.name].start(clients, self.history)
         self.wait_for(self.unlisted)
