@@ -34,7 +34,9 @@ final class UnearnedChecker: Checker {
             else { break }
             let failure = Failure(key: key, version: health.since)
             // What a starting node is the first to show comes from its store, and may be old.
-            if times[failure] == nil, host.isListening { times[failure] = world.now }
+            if times[failure] == nil, host.isListening {
+                times[failure] = time(of: health, shownAt: host, world)
+            }
             shown[host.index, default: [:]][key] = times[failure].map { ($0, world.now) }
         case .noted(let host, .added(let instance)) where host.isListening:
             // guarantees.md: a registration may be of another process. This node has no other.
@@ -46,6 +48,13 @@ final class UnearnedChecker: Checker {
         default: break
         }
         return nil
+    }
+
+    /// A report with only a new reason shows first at a node that had missed the earlier report.
+    private func time(of report: Health, shownAt host: Host, _ world: World) -> TimeSpan {
+        let observer = world.host(at: String(decoding: report.observer, as: UTF8.self))
+        guard let observer, observer !== host else { return world.now }
+        return world.now - max(.zero, observer.clock.moment(at: world.now).wall - report.since.time)
     }
 
     private func judge(_ change: Facts.Change, at host: Host, _ world: World) -> String? {
