@@ -40,6 +40,8 @@ import Testing
         var caller = Caller(source: .local(1), address: row.remote)
         #expect(all.map { $0.mayReplicate(caller) } == [row.isAdmitted, false, false])
         #expect(!admits(all[0], row.remote, ""))
+        #expect(all.map { $0.mayCall([row.remote]) } == [row.isAdmitted, true, false])
+        #expect(all[2].mayCall([row.remote, "1.1.1.1"]))
         caller.isProxied = true
         #expect(!all[0].mayReplicate(caller))
     }

@@ -69,6 +69,18 @@ def test_a_machine_joins_only_once_it_is_a_seed(programs):
     eventually(lambda: are_one_cluster([first, laptop]))
 
 
+def test_a_node_that_is_no_seed_any_more_is_not_called(programs):
+    hosts = [Host(programs), Host(programs)]
+    kept, removed = (Machine(programs, [each.address for each in hosts], host=host)
+                     for host in hosts)
+    eventually(lambda: are_one_cluster([kept, removed]))
+    kept.set_seeds(kept.host.address)
+    assert kept.host.start(DISCOVERY, "reload").wait() == 0
+    eventually(lambda: "peer_unreachable" in kept.problems(), 30)
+    removed.register("shop", "one", "http://10.0.0.1:80")
+    assert not kept.instances("shop")
+
+
 def test_a_node_calls_from_its_address_among_the_seeds(programs):
     one, other = Host(programs), Host(programs)
     second = "10.77.0.254"

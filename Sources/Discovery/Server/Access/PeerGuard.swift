@@ -53,7 +53,15 @@ struct PeerGuard: Sendable {
     func admits(remote: String, token given: Span<UInt8>?) -> Bool {
         if let given, isClusterToken(given) || isProof(given) { return true }
         guard !settings.allow.isEmpty, let address = IPAddress(remote) else { return false }
-        return settings.allow.contains { $0.contains(address) }
+        return isAllowed(address)
+    }
+
+    private func isAllowed(_ address: IPAddress) -> Bool {
+        settings.allow.contains { $0.contains(address) }
+    }
+
+    private func isSeedOrLoopback(_ address: IPAddress) -> Bool {
+        address.isLoopback || known.isSeed(address)
     }
 
     /// Whether the sender has shown that it is a node; see `Caller.isNode`.
@@ -74,7 +82,7 @@ struct PeerGuard: Sendable {
         if caller.isNode { return true }
         guard settings.admitsSeeds, !caller.isProxied, let address = IPAddress(caller.address)
         else { return false }
-        return address.isLoopback || known.isSeed(address)
+        return isSeedOrLoopback(address)
     }
 
     /// Whether a seed's name may have got the caller's address since the last look-up.
@@ -103,6 +111,15 @@ struct PeerGuard: Sendable {
     }
 
     // MARK: Calls
+
+    /// Whether to call a peer at these IP addresses that is no seed. The responses of a peer are
+    /// merged, so a node calls none that it would refuse. A token cannot be told from an address.
+    func mayCall(_ hosts: [String]) -> Bool {
+        if hasToken { return true }
+        return hosts.compactMap(IPAddress.init).contains {
+            admitsSeeds ? isSeedOrLoopback($0) : isAllowed($0)
+        }
+    }
 
     /// Remembers the cluster token that a node's request shows.
     func noteToken(of request: borrowing Request) {

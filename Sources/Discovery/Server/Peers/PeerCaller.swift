@@ -139,10 +139,14 @@ final class PeerCaller {
 
     /// `hosts`: the IP addresses of a name. The request's time-out begins here.
     private func send(_ request: PeerRequest, to address: ServerAddress, hosts: [String]) {
+        let isSeed = seeds.nodes.contains { $0.address == request.address }
+        guard isSeed || peers.mayCall(hosts + [address.host]) else {
+            let reason = "this node does not admit it, and so does not call it"
+            return answered(request.id, PeerAnswer(outcome: .noAnswer(reason)))
+        }
         let question = PeerReplyReader.Question(request.content)
         let message = PeerRequestWriter.write(request.content)
         var headers = headers
-        let isSeed = seeds.nodes.contains { $0.address == request.address }
         if let value = peers.credential(for: address, at: hosts + [address.host], isSeed: isSeed) {
             headers.append((name: "\(PeerGuard.header)", value: value))
         }
