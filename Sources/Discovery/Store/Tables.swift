@@ -154,6 +154,13 @@ final class Tables {
         return ["\(known(in: records)) AND kind != \(kind)", "\(records) WHERE kind = \(kind)"]
     }
 
+    /// The label's column `restored`. Release 2.0 reads `cluster` as `singleNode`.
+    private enum Origin: Int64 {
+        case singleNode = 0
+        case backup = 1
+        case cluster = 2
+    }
+
     /// An earlier release leaves the label behind when it writes, so the times must agree.
     private func readLabel(into stored: inout Transaction) throws(StoreError) {
         guard try database.hasTable("label") else { return }
@@ -161,7 +168,8 @@ final class Tables {
         let query = try database.prepare(
             "SELECT cluster, env, forgotten, restored, unconfirmed FROM label WHERE time = \(time)")
         guard try query.step() else { return }
-        stored.isRestoredBackup = query.integer(at: 3) == 1
+        let origin = query.integer(at: 3).flatMap(Origin.init)
+        stored.isRestoredBackup = origin == .backup
         stored.label = query.integer(at: 2).map {
             Transaction.Label(
                 cluster: String(decoding: query.bytes(at: 0), as: UTF8.self),
@@ -169,6 +177,7 @@ final class Tables {
                 forgottenUntil: RecordVersion($0))
         }
         stored.label?.unconfirmedSince = query.integer(at: 4).map { WallTime($0) }
+        stored.label?.hasKnownPeer = origin == .cluster
     }
 
     private func forEachRow(
@@ -281,7 +290,8 @@ final class Tables {
         insertion.bind(Array((transaction.label?.cluster ?? "").utf8), at: 2)
         insertion.bind(Array((transaction.label?.env ?? "").utf8), at: 3)
         insertion.bind(transaction.label?.forgottenUntil.rawValue, at: 4)
-        insertion.bind(transaction.isRestoredBackup ? 1 : 0, at: 5)
+        let own: Origin = transaction.label?.hasKnownPeer == true ? .cluster : .singleNode
+        insertion.bind((transaction.isRestoredBackup ? .backup : own).rawValue, at: 5)
         insertion.bind(transaction.label?.unconfirmedSince?.nanoseconds, at: 6)
         try insertion.run()
     }

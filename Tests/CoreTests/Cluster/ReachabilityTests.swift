@@ -54,7 +54,7 @@ struct ReachabilityTests {
     }
 
     @Test(arguments: [false, true])
-    func `a node that a seed refuses withholds its lists for its first minute`(isLetIn: Bool) {
+    func `a node that a seed refuses withholds its lists while it refills`(isLetIn: Bool) {
         let cluster = TestCluster()
         cluster.notAdmitted = ["d1>d2"]
         _ = cluster.start("d2", seeds: ["d2"])
@@ -62,7 +62,7 @@ struct ReachabilityTests {
         cluster.wait(20 * TimeSpan.second)
         #expect(refused.fetch()?.code == -500)
         if isLetIn { cluster.notAdmitted = [] }
-        cluster.wait((isLetIn ? 10 : 60) * TimeSpan.second)
+        cluster.wait((isLetIn ? 10 : 20) * TimeSpan.second)
         #expect(refused.fetch()?.code == -404)
     }
 

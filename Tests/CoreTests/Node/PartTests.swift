@@ -214,18 +214,6 @@ private func leases(slots: UInt32) -> Leases {
         #expect(registry.appCount == 0)
     }
 
-    @Test func `after an empty start, a client's timestamp holds back empty lists for a minute`() {
-        var readiness = Readiness(settings: NodeSettings(), at: step(at: 0).moment)
-        func mayServe(at seconds: Int64) -> Bool {
-            var now = step(at: seconds)
-            readiness.take(.timePassed, in: &now)
-            return readiness.mayServe(.names, isEmpty: true, replacing: .unstated, at: now.now)
-        }
-        #expect(mayServe(at: 1))
-        readiness.noteChangesWanted(by: 0)
-        #expect([59, 60].map(mayServe) == [false, true])
-    }
-
     @Test func `a client waits for the peer of its zone, and not for one that has failed`() throws {
         var settings = NodeSettings()
         settings.cluster.configured = [.init(address: "d2", zone: settings.zone)]

@@ -102,10 +102,22 @@ import Testing
         let first = start("d1", cluster.store(days: 0, [cluster.instance("db")]))
         if wasGone { _ = first.cancelling("db") }
         _ = first.registering("db")
-        _ = first.cancelling("db")
         cluster.wait(3 * TimeSpan.hour)
-        start("d2", cluster.store(days: 1, [cluster.instance("db")]))
-        #expect(first.hosts().isEmpty)
+        let rows = [cluster.instance("db"), cluster.instance("unsent")]
+        let second = start("d2", cluster.store(days: 1, rows))
+        #expect(first.hosts() == ["unsent"] && second.hosts() == ["unsent"])
+    }
+
+    @Test func `the store notes that a peer has responded`() {
+        let first = start("d1", nil)
+        func hasKnownPeer() -> Bool? {
+            first.send { _, _ in .saved(isEmpty: false) }
+            cluster.wait(11 * TimeSpan.second)
+            return first.saves.last?.label?.hasKnownPeer
+        }
+        #expect(hasKnownPeer() == false)
+        start("d2", nil)
+        #expect(hasKnownPeer() == true)
     }
 
     @Test func `a new lease at a node that has begun empty keeps no store out`() {

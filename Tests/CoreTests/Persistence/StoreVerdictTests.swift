@@ -85,6 +85,15 @@ import Testing
         #expect(verdicts == row.verdicts)
     }
 
+    @Test func `a name that leads only to the node is a silent seed, if the store knew a peer`() {
+        let verdicts = [(2, []), (Self.month, []), (Self.month, [Seed.empty])].map { hours, seeds in
+            var store = store(hours: hours)
+            store.label?.hasKnownPeer = true
+            return verdict(on: store, seeds, hasNames: true)
+        }
+        #expect(verdicts == [.load, .wait, .load])
+    }
+
     @Test(arguments: [0, 2, -2, 1_000])
     func `only two names that differ make a store foreign, whatever the clock`(hours: Int) {
         #expect(verdict(on: store(hours: hours, of: "staging"), [.serving]) == .foreign("staging"))

@@ -41,14 +41,9 @@ extension SideBySideTests {
             return Set(refused)
         }
 
-        enum Sign: CaseIterable {
-            case renewal, poll, eurekaDelta, eurekaHeartbeat, consulHeartbeat, consulIndex, envoy
-        }
-
-        @Test(arguments: Sign.allCases)
-        func `once a client knows more, no protocol gives a list that lacks instances`(
-            _ sign: Sign
-        ) throws {
+        @Test func `a client with a list from before the start gets none, and only that client`()
+            throws
+        {
             let before = try NodeProcess(NodeProcess.foreignProtocols)
             #expect(try before.register("h1").code == 0)
             let latest = try before.get(Self.nativeReads[0]).json["data"]["latest_timestamp"].int
@@ -57,43 +52,39 @@ extension SideBySideTests {
             #expect(before.stop(SIGKILL) != .none)
 
             let node = try NodeProcess(NodeProcess.foreignProtocols)
+            #expect(try node.register("h2").code == 0 && node.problems() == [])
+            let poll = "/discovery/polls?env=dev&appid=demo.app&latest_timestamp=\(latest)"
+            #expect(try node.get(poll, ["x1-bmspy-timeout: 100"]).code == -304)
+            #expect(try node.get("/eureka/apps/delta", ["User-Agent: other"]).status == 503)
+            let blocking = try node.get("/v1/health/service/demo.app?index=\(index)&wait=10ms")
+            #expect(blocking.status == 503 && blocking.text.contains(" s more withholds "))
+            let body = #"{"resource_names":["demo.app"],"version_info":"\#(latest)"}"#
+            #expect(try node.post("/v3/discovery:endpoints", body).status == 503)
             #expect(try refused(by: node) == [])
-            try give(sign, to: node, latest: latest, index: index)
-            let ofApp = Set(Self.appReads + ["Envoy", "DNS"])
-            let namesApp = sign != .eurekaDelta && sign != .consulHeartbeat
-            let whole = Set(Self.wholeReads + (namesApp ? Self.nativeReads : []))
-            #expect(try refused(by: node) == whole.union(ofApp).union([Self.names]))
-            #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)
-            #expect(try node.adminPage("/readyz").status == 200)
-
-            #expect(try node.register("h1").code == 0)
-            #expect(try refused(by: node) == whole.union(namesApp ? ofApp : []))
-            #expect(try node.get("/eureka/apps/DEMO.APP/h1").status == 200)
-            #expect(try node.get("/eureka/apps/delta").status == 503)
         }
 
-        /// Heartbeats get the response on which their clients register again.
-        private func give(_ sign: Sign, to node: NodeProcess, latest: Int, index: String) throws {
-            switch sign {
-            case .renewal: #expect(try node.renew("h1").code == -404)
-            case .poll:
-                let target = "/discovery/polls?env=dev&appid=demo.app&latest_timestamp=\(latest)"
-                #expect(try node.get(target, ["x1-bmspy-timeout: 100"]).code == -304)
-            case .eurekaDelta:
-                #expect(try node.get("/eureka/apps/delta", ["User-Agent: other"]).status == 503)
-            case .eurekaHeartbeat:
-                #expect(try node.send("PUT", "/eureka/apps/DEMO.APP/h1").status == 404)
-            case .consulHeartbeat:
-                #expect(try node.agent("check/pass/service:h1").status == 500)
-                // Micronaut reads the catalog before it registers again.
-                #expect(try node.get("/v1/catalog/services").status == 200)
-            case .consulIndex:
-                let target = "/v1/health/service/demo.app?index=\(index)&wait=10ms"
-                #expect(try node.get(target).status == 503)
-            case .envoy:
-                let body = #"{"resource_names":["demo.app"],"version_info":"\#(latest)"}"#
-                #expect(try node.post("/v3/discovery:endpoints", body).status == 503)
+        enum Heartbeat: CaseIterable { case native, eureka, consul }
+
+        @Test(arguments: Heartbeat.allCases)
+        func `after an unknown heartbeat, only DNS gives a list that lacks instances`(
+            _ heartbeat: Heartbeat
+        ) throws {
+            let node = try NodeProcess(NodeProcess.foreignProtocols)
+            let short = Set(Self.appReads + Self.wholeReads + Self.nativeReads + ["Envoy"])
+            // Heartbeats get the response on which their clients register again.
+            switch heartbeat {
+            case .native: #expect(try node.renew("h1").code == -404)
+            case .eureka: #expect(try node.send("PUT", "/eureka/apps/DEMO.APP/h1").status == 404)
+            case .consul: #expect(try node.agent("check/pass/service:h1").status == 500)
             }
+            #expect(try refused(by: node) == (heartbeat == .consul ? [] : short.union(["DNS"])))
+            let service = #"{"Name":"demo.app","ID":"h1","Check":{"TTL":"1h","Status":"passing"}}"#
+            #expect(try node.send("PUT", "/v1/agent/service/register", service).status == 200)
+            #expect(try refused(by: node) == short)
+            #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)
+            #expect(try node.adminPage("/readyz").status == 200)
+            let status = try node.get("/discovery/status").text.lowercased()
+            #expect(status.contains("registering again, such as demo.app"))
         }
 
         /// Defect: one renewal of an unknown instance turned -404 into -500 for all native clients.
@@ -120,12 +111,12 @@ extension SideBySideTests {
             #expect(try node.get("/eureka/apps/delta").status == 503)
         }
 
-        @Test(arguments: [("node", "node", 200), ("node", "other", 503), ("Java", "Java", 503)])
-        func `Eureka's empty list explains only its reader's call for a delta, unless that is Java`(
-            reader: String, caller: String, status: Int
+        @Test(arguments: [("Java", 200), ("other", 503)])
+        func `Eureka's whole list explains only its reader's call for a delta`(
+            caller: String, status: Int
         ) throws {
             let node = try NodeProcess(NodeProcess.foreignProtocols)
-            #expect(try node.get("/eureka/apps", ["User-Agent: \(reader)"]).status == 200)
+            #expect(try node.get("/eureka/apps", ["User-Agent: Java"]).status == 200)
             #expect(try node.get("/eureka/apps/delta", ["User-Agent: \(caller)"]).status == status)
         }
 

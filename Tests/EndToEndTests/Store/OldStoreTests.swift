@@ -32,6 +32,22 @@ extension SideBySideTests {
             _ = try file.write(last)
         }
 
+        /// A node with the instance `db`, which has forgotten all removals until now.
+        private func startForgetfulPeer() throws -> NodeProcess {
+            let path = folder.path(of: "peer")
+            let settings = "store.folder = \"\(path)\"\n"
+            let first = try NodeProcess(settings)
+            #expect(try first.register("db", permanent).code == 0 && first.stop() == .exited(0))
+            do {
+                let file = try Store(folder: path) { _ in }
+                var last = try #require(try file.load())
+                last.label = .init(cluster: "", env: "dev", forgottenUntil: .init(at: last.time))
+                last.missing = 0
+                _ = try file.write(last)
+            }
+            return try NodeProcess(settings)
+        }
+
         private func has(_ node: NodeProcess, _ kind: String) throws -> Bool {
             try node.problems().contains { $0.hasPrefix(kind) }
         }
@@ -94,14 +110,7 @@ extension SideBySideTests {
             isUnconfirmed: Bool
         ) throws {
             try makeStore(days: 2, isUnconfirmed: isUnconfirmed)
-            let peer = try NodeProcess("registry.lease_seconds = 1\n")
-            #expect(try peer.register("db", permanent).code == 0)
-            // A backup succeeds once the node is complete. A lease then ends `old` for good.
-            let backup = ["backup", folder.path(of: "b"), "--admin", "127.0.0.1:\(peer.adminPort)"]
-            #expect(try eventually(within: 20) { try Command.run(backup).code == 0 })
-            #expect(try peer.register("old", permanent).code == 0)
-            #expect(try peer.register("old").code == 0 && peer.cancel("old").code == 0)
-
+            let peer = try startForgetfulPeer()
             let node = try NodeProcess(settings(seed: "127.0.0.1:\(peer.port)"))
             #expect(try node.hostnames() == ["db"] && peer.hostnames() == ["db"])
             #expect(try eventually(within: 40) { try !has(node, "store_lost") })

@@ -57,7 +57,7 @@ final class CatalogRig {
         node = Node(settings: settings, id: NodeID(1), seed: 1, now: now) {
             BodyCache(rowCount: $0, in: memory, lists: lists)
         }
-        // In its first minute a node may refuse deltas.
+        // A refilling node may refuse deltas.
         pass(2 * TimeSpan.minute)
     }
 

@@ -115,6 +115,7 @@ import Testing
         }
         stored.label = .init(cluster: "shop", env: "dev", forgottenUntil: 3)
         stored.label?.unconfirmedSince = WallTime(2)
+        stored.label?.hasKnownPeer = true
         try create(.v2, stored)
         var counts: [Int] = []
         let last = try open().load { counts.append($0.rows.count) }

@@ -15,10 +15,12 @@ from processes import Member, kill_at_once
 KEPT_APP = "acknowledged"
 REPLACEMENTS = 30
 FOREIGN_APP = "of-staging"
-FORGOTTEN_APP = "forgotten"
+REPLACED_APP = "replaced"
 # Its two instances have leases, so a store of half an hour leaves them out.
 RETURNING_APP = "returning"
 CRASHED_APP = "crashed"
+# So many seconds after a start without a fresh store or a copy, a node may withhold lists.
+REFILL = 35
 # A node with an older store waits for its seeds without a limit.
 WEEK_HOURS = 7 * 24
 
@@ -60,7 +62,7 @@ class Stores:
         self.plan, self.nodes, self.network = plan, nodes, network
         self.clock, self.wait_for = clock, wait_for
         self.writer, self.absentee = NODES[0], nodes[NODES[-1]]
-        self.generation = 0
+        self.generation, self.refill_end = 0, 0.0
         self.errors: list[str] = []
 
     def play(self) -> None:
@@ -81,7 +83,7 @@ class Stores:
         self.wait_for(partial(write, self.writer, "cancel", CRASHED_APP, "one"))
         self.return_without_leases()
         self.return_from_old_stores()
-        self.return_with_forgotten_instance()
+        self.return_with_replaced_instance()
 
     def unsettled(self) -> list[str]:
         return differing(KEPT_APP, [f"db-{self.generation}"]) + strangers()
@@ -143,19 +145,19 @@ class Stores:
             node.stop()
         for node in self.nodes.values():
             node.age_store(0.5)
-        # After a lease, a node takes itself for complete.
-        end = time.monotonic() + LEASE
+        # Release 2.0 takes itself for complete after a lease.
+        end = time.monotonic() + (LEASE if self.plan.released else REFILL)
         self.start(NODES)
+        self.wait_for(self.unsettled)
+        with contextlib.suppress(Refused):
+            write(self.writer, "renew", RETURNING_APP, "one")
         self.wait_for(partial(register, "one"))
         self.wait_for(self.unsettled)
         for name in NODES:
             with contextlib.suppress(Refused):
                 if (listed := hosts(name, RETURNING_APP)) and time.monotonic() < end:
                     raise RuntimeError(f"{name} gives {listed} as the whole list")
-        self.wait_for(partial(register, "two"))
-        self.wait_for(partial(differing, RETURNING_APP, ["one", "two"]))
-        for host in ("one", "two"):
-            self.wait_for(partial(write, self.writer, "cancel", RETURNING_APP, host))
+        self.wait_for(partial(write, self.writer, "cancel", RETURNING_APP, "one"))
 
     def return_from_old_stores(self) -> None:
         """One store has the only copy of the last writes."""
@@ -174,29 +176,31 @@ class Stores:
             time.sleep(1)
             self.start([name])
         self.wait_for(self.unsettled)
+        self.refill_end = time.monotonic() + REFILL
         if refused := [name for name in NODES if self.nodes[name].outdated.exists()]:
             raise RuntimeError(f"stores that have missed no removal are set aside: {refused}")
 
-    def return_with_forgotten_instance(self) -> None:
+    def return_with_replaced_instance(self) -> None:
         node = self.absentee
-        self.wait_for(partial(write, self.writer, "register", FORGOTTEN_APP, "db"))
-        self.wait_for(partial(differing, FORGOTTEN_APP, ["db"]))
+        self.wait_for(partial(write, self.writer, "register", REPLACED_APP, "db"))
+        self.wait_for(partial(differing, REPLACED_APP, ["db"]))
         node.stop()
         node.age_store(self.plan.store_hours)
-        # An instance that gets a lease leaves no lasting tombstone, so it is forgotten at once.
-        self.wait_for(partial(write, self.writer, "register", FORGOTTEN_APP, "db", lease="1h"))
-        self.wait_for(partial(write, self.writer, "cancel", FORGOTTEN_APP, "db"))
+        self.wait_for(partial(write, self.writer, "register", REPLACED_APP, "db", lease="1h"))
+        self.wait_for(partial(write, self.writer, "cancel", REPLACED_APP, "db"))
         others = [name for name in NODES if name != node.name]
-        self.wait_for(partial(differing, FORGOTTEN_APP, [], others))
+        self.wait_for(partial(differing, REPLACED_APP, [], others))
         for name in NODES:
-            self.clock.spawn(partial(self.require_forgotten, name))
+            self.clock.spawn(partial(self.require_removed, name))
         self.start([node.name])
-        self.wait_for(partial(unreported, node.name, "store_set_aside"))
-        node.outdated.unlink()
         self.wait_for(self.unsettled)
+        # Release 2.0 takes the replacement for a forgotten removal.
+        if node.outdated.exists() and not self.plan.released:
+            raise RuntimeError(f"{node.name} sets its store aside for one replaced instance")
+        node.outdated.unlink(missing_ok=True)
 
-    def require_forgotten(self, node: str) -> None:
+    def require_removed(self, node: str) -> None:
         while self.clock.sleep(0.5 if self.clock.has_started else 0.05):
             with contextlib.suppress(OSError, Refused):
-                if hosts(node, FORGOTTEN_APP):
+                if hosts(node, REPLACED_APP):
                     raise RuntimeError(f"{node} lists a removed instance from an old store")

@@ -15,7 +15,7 @@ struct BackupCommand: ClientCommand {
             is replaced when the new file is complete. discovery restore makes the file the store \
             of a node.
 
-            A node may lack records if it started empty less than a lease ago, or cannot read its \
+            A node may lack records if it started empty less than 35 s ago, or cannot read its \
             store, or has lost it. The command copies such a node only if no other node responds, \
             never replaces an existing file with that copy, and exits with 3.
 

@@ -17,14 +17,6 @@ extension Cluster {
         peers.compactMap { $0.pacing.transferDeadline(at: now) }.max()
     }
 
-    /// Whether each peer is reachable, and a round with it has ended.
-    var isInStep: Bool {
-        peers.indices.allSatisfy {
-            peers[$0].state == .thisNode || isAlias($0)
-                || peers[$0].isReachable && peers[$0].pacing.hasFinishedRound
-        }
-    }
-
     // MARK: Responses
 
     mutating func conclude(

@@ -20,8 +20,6 @@ struct RepairPacing {
     /// The digests of all buckets are 32 kB, so no flapping link may fetch them again and again.
     var notBefore = Instant.min
 
-    var hasFinishedRound: Bool { transfer == .over }
-
     /// When the transfer counts as stalled; nil if none runs.
     func transferDeadline(at now: Instant) -> Instant? {
         if case .running(let deadline) = transfer, deadline > now { deadline } else { nil }

@@ -21,7 +21,7 @@ package enum Exchange: Equatable, Sendable {
 
 package enum ExchangeReply: Equatable, Sendable {
     case changes(ChangesReply)
-    /// Both nodes hold the same. `isComplete`: whether the responder knows all instances (see
+    /// Both nodes hold the same. `isComplete`: whether the responder is not refilling (see
     /// `Readiness`), so that it can send a starting node everything.
     case same(isComplete: Bool)
     case digests([UInt64], isComplete: Bool)

@@ -96,8 +96,8 @@ package struct LookupResult: Sendable {
     package var isComplete = true
     /// Whether a node that this one cannot reach may know more.
     package var hasUnreachablePeer = false
-    /// Whether the node knows that it lacks instances; see `Readiness`.
-    package var isBehind = false
+    /// Whether the node withholds the app that it has not found, or for an ID the catalog.
+    package var isWithheld = false
     package var wall = WallTime(0)
 
     package init() {}

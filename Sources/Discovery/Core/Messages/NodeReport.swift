@@ -13,8 +13,7 @@ package struct NodeReport: Sendable {
     package let overdue: Int
     package let isSelfPreserving: Bool
     package let isProtectedAtStart: Bool
-    /// Whether the node withholds lists that lack instances; see `Readiness`.
-    package let withholdsLists: Bool
+    package let withholding: Withholding?
     package let isStopping: Bool
     /// Whether the node does not listen yet, because it is still asking the other nodes what they
     /// hold.

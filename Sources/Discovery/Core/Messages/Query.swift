@@ -60,8 +60,7 @@ package struct Query: Sendable {
             /// The deadline gives the list again instead of `.unchanged`. For a catalog or one app.
             /// Such clients have one address, so a stopping node refuses only what it would hold.
             package static var endsWithList: Options { Options(rawValue: 16) }
-            /// The client has its list from this process. All that has left it since was removed
-            /// here, so even a node that may lack instances reports that it is empty.
+            /// The client has its list from this process, however old the timestamp is.
             package static var hasOwnList: Options { Options(rawValue: 32) }
             /// The restart of an instance ends the wait too, although the timestamp stays the same.
             package static var endsAtRestart: Options { Options(rawValue: 64) }
@@ -80,21 +79,26 @@ package struct Query: Sendable {
         }
     }
 
+    /// Who asks, as far as that decides what a refilling node withholds; see `Readiness`.
+    package enum Reader: UInt8, CaseIterable, Sendable {
+        case consumer
+        /// Core finds this case itself, from the timestamps in a query.
+        case consumerWithEarlierList
+        /// A client of DNS, which keeps no list through an error.
+        case resolver
+        /// A provider or an importer looks whether it has to register.
+        case provider
+    }
+
     package var scope: Scope
     package var wait: Wait?
     /// For a catalog: the client takes the lists in it for complete; see `Readiness`.
     package var needsAllInstances: Bool
-    /// For apps: what is missing of other apps does not keep the node from saying "not found".
-    package var isJudgedAlone = false
+    package var reader = Reader.consumer
     /// Under ACLs the catalog has only the apps that the caller may write.
     package var isOfOwnApps = false
-    /// With `isOfOwnApps`: a node that is not ready gives what it has, so that it can be filled.
-    package var acceptsPartial = false
-    /// Without a wait: a provider looks whether it has to register. A refusal would keep the
-    /// provider away, so a node that is not ready gives what it has.
-    package var isOfProvider = false
-    /// Names a client that may ask for changes although its catalog is empty; otherwise 0.
-    package var eagerClient: UInt32 = 0
+    /// Names a client that reads a catalog, and may then ask for its changes.
+    package var client: UInt64?
     /// Only for a `ReadReport`.
     package var weightUse = WeightUse.unknown
 
@@ -104,9 +108,9 @@ package struct Query: Sendable {
         self.needsAllInstances = needsAllInstances
     }
 
-    package func judgedAlone(weights: WeightUse = .unknown) -> Query {
+    package func with(weights: WeightUse) -> Query {
         var query = self
-        (query.isJudgedAlone, query.weightUse) = (true, weights)
+        query.weightUse = weights
         return query
     }
 }

@@ -1,9 +1,5 @@
 /// The rejections that several operations share.
 extension Outcome {
-    static var notReady: Outcome {
-        .refused(.notReady, "this node started a moment ago and does not know all instances yet")
-    }
-
     /// For an operator action that finds nothing, while an unreachable peer may have its subject.
     package static var mayBeElsewhere: Outcome {
         .refused(.notReady, "not known here, but this node cannot reach all others: try again")

@@ -36,7 +36,10 @@ package enum StoreVerdict: Equatable, Sendable {
         let known = max(store.forgottenUntil, store.knownUntil)
         let hasMissed = seeds.responses.contains { $0.forgottenUntil > known }
         let hasHistory = seeds.responses.contains(where: \.hasHistory)
-        let haveAllResponded = seeds.failed + seeds.pending == 0
+        // A name leads only to this node while the other nodes have no address, as in Kubernetes.
+        let lacksPeers =
+            seeds.hasNames && seeds.responses.isEmpty && store.label?.hasKnownPeer == true
+        let haveAllResponded = seeds.failed + seeds.pending == 0 && !lacksPeers
         // A node that sets its store aside needs a seed to copy from, which may still be loading.
         let isConclusive =
             seeds.isTimeOver

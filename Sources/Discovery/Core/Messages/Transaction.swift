@@ -42,6 +42,8 @@ package struct Transaction: Sendable {
         package var env: String
         /// See `Removals.forgottenUntil`.
         package var forgottenUntil: RecordVersion
+        /// Whether another node has ever responded to this store's node.
+        package var hasKnownPeer = false
 
         package init(cluster: String, env: String, forgottenUntil: RecordVersion) {
             (self.cluster, self.env, self.forgottenUntil) = (cluster, env, forgottenUntil)

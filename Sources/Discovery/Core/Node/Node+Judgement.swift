@@ -41,7 +41,7 @@ extension Node {
 
     /// No client could reach the node while it waited. These parts hold nothing yet.
     private mutating func restartTimers(at moment: Moment) {
-        watches.readiness = Readiness(settings: settings, at: moment)
+        watches.readiness = Readiness(settings: settings, at: moment.monotonic)
         leases = Leases(settings: settings, now: moment.monotonic)
         feed = EventFeed(id: id, at: moment.wall)
         consumers.noteDeparture(at: moment.monotonic)
@@ -54,7 +54,7 @@ extension Node {
         if cluster.hasCopiedHistory { return true }
         if restoration.isStoreLost { return false }
         if !restoration.hasOwnHistory, !isJoining {
-            let isComplete = watches.readiness.isComplete(at: now)
+            let isComplete = watches.readiness.holdsAll(at: now)
             restoration.hasOwnHistory = cluster.isNew(isComplete: isComplete)
         }
         return restoration.hasOwnHistory
@@ -65,11 +65,5 @@ extension Node {
         var past = Past(forgottenUntil: forgottenUntil(in: step), hasHistory: hasHistory)
         past.hasLostStore = restoration.isStoreLost
         return past
-    }
-
-    /// Called when an instance with a lease replaces a permanent one, which an old store could
-    /// bring back. That counts as a forgotten removal, unless this node has no history to judge by.
-    mutating func noteEndOfPermanence(in version: RecordVersion, at now: Instant) {
-        if hasHistory(at: now) { removals.noteForgotten(until: version) }
     }
 }

@@ -6,6 +6,7 @@ extension Node {
     ) -> LookupResult {
         var result = LookupResult()
         result.isComplete = !watches.readiness.isProtected && !cluster.address.isEmpty
+        result.isWithheld = watches.readiness.phase == .refusedBySeeds
         result.hasUnreachablePeer = cluster.hasUnreachablePeer
         result.wall = cluster.wall(at: pauses.lastStep)
         var slots: [Slot] = []
@@ -21,6 +22,10 @@ extension Node {
             if result.app == nil, let first = keys.first {
                 result.isSuffix = registry.hasApp(endingWith: first, admits: admits)
                 result.lastAdmitted = keys.last(where: admits)
+                let short = watches.readiness.shortApps
+                if !short.isEmpty, keys.contains(where: { short.contains($0) && admits($0) }) {
+                    result.isWithheld = true
+                }
             }
         case .instances(let key):
             result.app = registry.spelling(of: key, admits: admits)
@@ -42,13 +47,13 @@ extension Node {
         case .id(let query):
             let search = registry.search(for: query, in: settings.zone)
             slots = services(search, &result, admits)
-            if slots.isEmpty, isForRenewal, settings.takesHeartbeatsForSigns,
+            if watches.readiness.shortApps.lacksApp { result.isWithheld = true }
+            if slots.isEmpty, isForRenewal, findsShortApps,
                 !registry.externalIDs.hasKnown(search.subject)
             {
-                watches.readiness.noteUnknown(id: search.subject)
+                watches.readiness.shortApps.noteHeartbeat(ofID: search.subject)
             }
         }
-        result.isBehind = watches.readiness.isBehind
         result.isAmbiguous = slots.count > 1
         guard slots.count == 1 else { return result }
         result.instance = registry[slots[0]]

@@ -220,6 +220,9 @@ extension Node {
         var spec = settings.spec(of: record.key, state)
         if slot == nil {
             if !spec.declaresNothing { takeCancelByID(of: record, spec, at: step.now) }
+            if spec.declared.lifetime == .permanent {
+                takeEndOfPermanence(of: record, at: step.now)
+            }
             let rejected = rejectRemoved(
                 record.key, version: record.version, registerVersion: record.registerVersion,
                 heartbeatAge: record.age, spec.declared, in: step)

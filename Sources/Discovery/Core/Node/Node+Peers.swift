@@ -12,14 +12,11 @@ extension Node {
             continueRound(with: peer, in: &step)
         }
         if cluster.finishStartupSync(instances: registry.instanceCount, in: &step) {
-            watches.readiness.take(.portOpened, in: &step)
+            watches.readiness.take(.portOpens(at: step.now), in: &step)
             restoration.isWaiting = false
         }
-        if watches.readiness.takesSigns {
-            watches.readiness.take(.shutOut(cluster.isRefusedBySeeds), in: &step)
-        }
-        if !watches.readiness.isComplete(at: step.now) {
-            watches.readiness.isInStepWithPeers = cluster.isInStep
+        if watches.readiness.isRefilling {
+            watches.readiness.take(.refusedBySeeds(cluster.isRefusedBySeeds), in: &step)
         }
         for peer in peers where cluster.isSyncDue(with: peer, at: step.now) {
             if cluster.isUnproven(peer), own.slot != nil {
@@ -79,12 +76,12 @@ extension Node {
         step.input.isCatchUp = false
         defer {
             let deadline = cluster.transferDeadline(at: step.now)
-            watches.readiness.take(.transferring(until: deadline), in: &step)
+            watches.readiness.take(.copying(until: deadline), in: &step)
         }
         guard cluster.mayContinueRound(with: peer),
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
-        watches.readiness.take(.caughtUp, in: &step)
+        watches.readiness.take(.filled, in: &step)
         if cluster.hasCopiedHistory, cluster.hasHistory(peer) { restoration.isCaughtUp = true }
         leases.stability.noteCaughtUp(at: step.now)
     }
@@ -110,6 +107,7 @@ extension Node {
             }
         }
         guard contact.hasResponded else { return }
+        if reply.node != id { restoration.hasKnownPeer = true }
         if case .answered(let response) = reply.outcome, let past = response.past {
             removals.noteForgotten(until: min(past.forgottenUntil, step.version))
         }

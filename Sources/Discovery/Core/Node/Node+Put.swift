@@ -42,7 +42,7 @@ extension Node {
         if spec.declared.lifetime != .permanent,
             let cancel = removals.cancel(of: key, at: step.now), cancel.isLasting
         {
-            noteEndOfPermanence(in: cancel.version, at: step.now)
+            noteEndOfPermanence(of: key, until: cancel.version, age: cancel.age, at: step.now)
         }
         removals.forget(key)
         noteLastCall(call, of: slot, in: &step)
@@ -85,7 +85,7 @@ extension Node {
         if hasNewChecks || !openPorts.holds(slot) { checks.unwatchPort(of: slot, in: &step) }
         let ages = hasNewChecks ? leases.heartbeats.checkAges(of: slot, at: step.now) : []
         if before.lifetime == .permanent, declared.lifetime != .permanent {
-            noteEndOfPermanence(in: record.version, at: step.now)
+            noteEndOfPermanence(of: old.key, until: record.version.advanced(by: -1), at: step.now)
         }
         if hasNewLease {
             leases.regrant(slot, of: old.key, declared, at: step.now)

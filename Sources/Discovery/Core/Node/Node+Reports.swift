@@ -8,8 +8,8 @@ extension Node {
     /// Whether the node has opened its port to its seeds' questions, and still asks its own.
     package var isWaiting: Bool { restoration.isWaiting && restoration.judgement != nil }
     package var isProtectedAtStart: Bool { watches.readiness.isProtected }
-    package var withholdsLists: Bool { watches.readiness.isBehind }
-    package var isTransferring: Bool { watches.readiness.isTransferring }
+    package var withholdsLists: Bool { watches.readiness.report(at: pauses.lastStep) != nil }
+    package var isTransferring: Bool { watches.readiness.isCopying }
     package var isSelfPreserving: Bool { leases.isSelfPreserving }
 
     // MARK: Sizes
@@ -118,7 +118,7 @@ extension Node {
             overdue: overdueCount,
             isSelfPreserving: leases.protects { !$0.isOfLoadTest },
             isProtectedAtStart: isProtectedAtStart,
-            withholdsLists: withholdsLists,
+            withholding: watches.readiness.report(at: now.monotonic),
             isStopping: isStopping,
             isJoining: isJoining, isFlushed: isFlushed, unsaved: unsavedCount,
             savingLag: savingLag(at: now.monotonic), peers: peerReports(at: now),

@@ -10,8 +10,9 @@ extension Node {
         let skewMax = exchange(&step.skewMax, with: .max)
         defer { (step.input.isCatchUp, step.skewMax) = (false, skewMax) }
         // A store that is read late adds only dead instances to a node that knows all living ones.
-        let isComplete = cluster.hasStarted && watches.readiness.isComplete(at: now)
-        let takesInstances = away <= Transaction.awayMax && !isComplete
+        let isComplete = cluster.hasStarted && watches.readiness.holdsAll(at: now)
+        // A clock that is behind says nothing of the store's age, so only the distance counts.
+        let takesInstances = away.magnitude <= Transaction.awayMax && !isComplete
         if !isComplete { leases.stability.noteGap(of: max(.zero, away), at: now) }
         var refused: Set<InstanceKey> = []
         for index in part.mergeOrder {
@@ -23,12 +24,9 @@ extension Node {
             if let state = record.state, !takesInstances,
                 settings.spec(of: record.key, state).declared.lifetime != .permanent
             {
-                if !record.key.isOfNode, !registry.holds(record.key),
-                    record.age - away < settings.lease
-                {
-                    watches.readiness.noteLeftOut(record.key)
-                }
-                guard away < settings.protectionCeiling else { continue }
+                let heard = part.rows[index].heard ?? part.time
+                if part.time - heard < settings.lease { noteLeftOut(record.key) }
+                guard away.magnitude < settings.protectionCeiling else { continue }
                 removals.keep(record, as: record.key, version: record.version, at: now)
             } else if record.kind == .evicted {
                 // Merging an eviction is about an instance that is here.
@@ -75,11 +73,12 @@ extension Node {
         step.journal.index = nil
         feed.restart(hasStored: !last.events.isEmpty, in: &step)
         removals.noteForgotten(until: last.forgottenUntil)
+        if last.label?.hasKnownPeer == true { restoration.hasKnownPeer = true }
         if let env = last.label?.env, env != settings.env { restoration.formerEnv = env }
         // A store that was killed while it was filled holds too little to respond from.
         let count = restoration.instanceCount
         if tookInstances, count > 0, last.missing <= count / 20 {
-            watches.readiness.take(.restoredAll, in: &step)
+            watches.readiness.take(.filled, in: &step)
         }
         guard last.isRestoredBackup || last.label?.unconfirmedSince == nil else { return }
         restoration.hasOwnHistory = true

@@ -6,7 +6,7 @@ extension Node {
         guard store.isOn, cluster.hasStarted else { return nil }
         return store.nextDue(
             eventCount: eventCount, isStopping: watches.isStopping,
-            isTransferring: watches.readiness.isTransferring)
+            isTransferring: watches.readiness.isCopying)
     }
 
     /// `areCopied`: the changed instances come from a peer that this node catches up with.
@@ -28,6 +28,7 @@ extension Node {
             cluster: settings.clusterName, env: restoration.formerEnv ?? settings.env,
             forgottenUntil: forgottenUntil(in: step))
         if !hasHistory(at: step.now) { head.label?.unconfirmedSince = head.time }
+        head.label?.hasKnownPeer = restoration.hasKnownPeer
         head.isCaughtUp = restoration.isCaughtUp
         store.save(
             records, head: head, holdsAll: watches.readiness.holdsAll(at: step.now), in: &step)

@@ -75,7 +75,7 @@ extension Node {
         var state = state(of: registration, at: step.wall)
         state.upSince = old?.upSince ?? step.wall
         // After an empty start, most new instances are old processes that register again.
-        if old == nil, isReturning(key, state.content, at: step.now) { state.servingSince = .epoch }
+        if old == nil, isReturning(key, state.content) { state.servingSince = .epoch }
         if mayDeclare { takeChecks(of: registration, at: stored, into: &state) }
         if registration.basis != nil, let stored { amend(stored, with: &state) }
         if registration.isInPlace, let old { state.registered = old.registered }

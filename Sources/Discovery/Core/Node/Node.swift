@@ -187,7 +187,10 @@ package struct Node {
         case .saved(let isEmpty, let pause):
             let stored = store.saved(isEmpty: isEmpty, pause: pause, at: step.now)
             cluster.acknowledgeStored(stored, isEmpty: isEmpty, in: &step)
-        case .started: cluster.start(canServe: watches.readiness.hasRestoredAll, at: step.now)
+        case .started:
+            cluster.start(canServe: watches.readiness.isFilled, at: step.now)
+            let latest = cluster.startupSync.deadline ?? step.now
+            watches.readiness.take(.portOpens(at: latest), in: &step)
         case .announced(let address, let secure): announce(address, secure: secure, in: &step)
         case .stopping:
             leave(in: &step)
@@ -254,9 +257,7 @@ package struct Node {
         let now = step.now
         // A client renews three times per lease: a shorter pause makes none look dead.
         let length = pauses.notePause(lastCall: cluster.lastCall, at: now)
-        let isLong = length >= settings.lease / 3
-        leases.stability.notePause(of: length, isLong: isLong, at: now)
-        if isLong { watches.readiness.take(.pausedLong, in: &step) }
+        leases.stability.notePause(of: length, isLong: length >= settings.lease / 3, at: now)
         cluster.restartRounds(at: now)
     }
 

@@ -19,6 +19,8 @@ struct Restoration {
     var instanceCount = 0
     /// The env that the node had before, until no instance is stranded there.
     var formerEnv: String?
+    /// See `Transaction.Label.hasKnownPeer`.
+    var hasKnownPeer = false
     /// See `Input.storeLost`.
     var isStoreLost = false
 }

@@ -30,8 +30,8 @@ package struct NodeSettings: Sendable, Equatable {
     package var evictionsPerStepMax = 512
     /// How long reads are refused after a start; 0: not at all.
     package var startupProtection: TimeSpan = .zero
-    /// False for a trial node, where a heartbeat of an unknown instance is mostly an experiment.
-    package var takesHeartbeatsForSigns = true
+    /// False for a trial node on loopback, whose providers are mostly experiments.
+    package var withholdsShortApps = true
 
     package var tombstoneLifetime = 2 * TimeSpan.hour
     package var tombstonesMax = 100_000

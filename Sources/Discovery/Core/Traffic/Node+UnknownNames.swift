@@ -2,7 +2,7 @@
 extension Node {
     /// Nil during the node's first lease, in which it may lack instances.
     package func unknownName(env: [UInt8], zones: [[UInt8]]) -> String? {
-        guard watches.readiness.isComplete(at: pauses.lastStep) else { return nil }
+        guard watches.readiness.holdsAll(at: pauses.lastStep) else { return nil }
         return KnownNames(registry.census).unknown(env: env, zones: zones)
     }
 }

@@ -108,10 +108,6 @@ struct Catalogs {
 
     func isEmpty(_ index: CatalogIndex) -> Bool { catalogs[Int(index)].apps.isEmpty }
 
-    func hasApp(_ index: CatalogIndex, besides other: AppIndex?) -> Bool {
-        catalogs[Int(index)].apps.contains { $0 != other }
-    }
-
     func latest(_ index: CatalogIndex) -> Int64 {
         catalogs[Int(index)].timestamp.value(for: catalogs[Int(index)].content)
     }

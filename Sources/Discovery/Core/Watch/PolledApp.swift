@@ -4,9 +4,10 @@ struct PolledApp {
     var app: AppIndex?
     var isNodesApp: Bool
     var isDenied = false
-    /// As in `Subscription`, like `base`.
+    /// As in `Subscription`, like `base` and `reader`.
     var latest: Int64 = 0
     var base: UInt64 = 0
+    var reader = Query.Reader.consumer
     /// Nil while the poll arrives. The fields below are only for an arriving poll.
     var subscription: Watches.Subscription?
     /// A copy costs an allocation, so the key is set only where the registry's key will not do:
@@ -15,8 +16,6 @@ struct PolledApp {
     var takesDeltas = false
     /// Whether its whole list has to wait for the `WatchThrottle`.
     var isHeldBack = false
-    /// Whether `Readiness` withholds its list. The poll waits for it as for an unchanged app.
-    var isWithheld = false
 
     func zone(of waiter: Waiter) -> [UInt8]? { isNodesApp ? nil : waiter.zone }
 
@@ -31,6 +30,6 @@ extension PolledApp {
     init(_ parked: Watches.Subscription) {
         self.init(
             app: parked.topic, isNodesApp: parked.isNodesApp, latest: parked.latest,
-            base: parked.base, subscription: parked)
+            base: parked.base, reader: parked.reader, subscription: parked)
     }
 }

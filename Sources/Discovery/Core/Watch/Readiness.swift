@@ -1,239 +1,184 @@
-/// Whether a node knows enough to respond with a list; see `mayServe`.
+/// Decides which lists a node withholds after its start; see `cause`.
 ///
-/// A node that has started empty cannot tell a new cluster from one that has lost its records. Its
-/// store and its clients can, and give it signs. For the rest of its first minute, the node then
-/// withholds each list that lacks instances. Clients of all protocols keep their lists meanwhile.
+/// A node is *refilling* until every provider has had the time for one heartbeat, and for as long
+/// as a copy from a peer makes progress. A complete store or copy ends the refilling at once.
 struct Readiness {
-    /// What a response would contain.
-    enum List {
-        case app(AppKey)
-        /// The names of the apps, or what an operator is shown of them.
-        case names
-        /// The instances of all apps, which a client takes for complete.
-        case allInstances
+    enum Phase: CaseIterable {
+        /// `enableprotect` is set.
+        case protected
+        /// The node refills, but its lists lack the instances of its cluster.
+        case refusedBySeeds
+        case refilling
+        case serving
     }
 
-    /// The list that a response would replace at the client.
-    enum HeldList {
-        /// The native API has always said "not found" to a client that shows no list.
-        case nothing
-        /// The client may have a list from before the start, but its protocol does not show that.
-        case unstated
-        case named(latest: Int64)
-        /// The list is from this process, so all that has left it since was removed here.
-        case own
+    /// What a response would contain.
+    enum List: Equatable {
+        case nodes
+        /// One of the `ShortApps`, or a catalog that lacks instances or the name of such an app.
+        case short(isEmpty: Bool)
+        case other
     }
 
     enum Transition {
-        /// The first minute counts from here, because no provider could register before.
-        case portOpened
-        /// The store had nearly everything that the node held before its start.
-        case restoredAll
+        /// No provider can register before this time.
+        case portOpens(at: Instant)
         /// A peer is sending the registry, and counts as stalled at this time. Nil: no peer is.
-        case transferring(until: Instant?)
-        /// A peer has sent everything.
-        case caughtUp
-        /// Whether the seeds refuse this node, whose lists then lack their cluster's instances.
-        case shutOut(Bool)
-        case pausedLong
+        case copying(until: Instant?)
+        /// A fresh and complete store, or a peer that is not refilling, has brought everything.
+        case filled
+        case refusedBySeeds(Bool)
         case timePassed
     }
 
-    private enum Phase {
-        /// `enableprotect` withholds all lists.
-        case protected(until: Instant)
-        /// Signs count until `firstMinuteEnd`.
-        case firstMinute
-        case settled
-    }
+    /// One period of heartbeats, and a margin.
+    static let refillTime = 35 * TimeSpan.second
+    private static let wholeReadersMax = 100_000
 
-    /// Providers renew every 30 s, so each has had two chances to register again.
-    private static let firstMinuteLength = TimeSpan.minute
-    private static let backfillLead = 20 * TimeSpan.second
-
-    private var phase: Phase
-    private var firstMinuteEnd: Instant
-    private var missing = MissingInstances()
-    private(set) var isShutOut = false
-    /// When an unfinished transfer of the registry counts as stalled. Until then no timer ends.
-    private var transferDeadline: Instant?
-    /// Until a peer has sent everything, because a stalled transfer may go on at any time.
-    private var hasBegunTransfer = false
-    private(set) var hasRestoredAll = false
-    /// From when on the node knows all instances: every client has had a lease to renew here, or a
-    /// peer has sent everything.
-    private var completeFrom: Instant
+    private let began: Instant
     private let lease: TimeSpan
-    /// When the node was made.
-    private let began: WallTime
-    /// Whether a store or a peer has brought instances from before the start. Then a client's older
-    /// list is no sign, as when a node of a young cluster restarts.
-    private var hasInherited = false
-    /// The clients that have a reason to ask for deltas. Nil once a catalog with an app was given.
-    private var catalogReaders: Set<UInt32>? = []
-    /// Whether each peer is reachable and has been compared with. Kept up only until `isComplete`.
-    var isInStepWithPeers = false
-    private var hasPaused = false
+    /// These three deadlines are nil once they have passed.
+    private var refillEnd: Instant?
+    private var protectionEnd: Instant?
+    private var copyEnd: Instant?
+    /// A stalled copy may go on at any time.
+    private var hasBegunCopy = false
+    private(set) var isFilled = false
+    private var isRefusedBySeeds = false
+    var shortApps = ShortApps()
+    /// The clients that have read all instances from this process. Never walked.
+    private var wholeReaders: Set<UInt64> = []
+    /// Only for `report`.
+    private var hasMetEarlierList = false
 
-    init(settings: NodeSettings, at now: Moment) {
-        (lease, began) = (settings.lease, now.wall)
-        completeFrom = now.monotonic.addingSaturated(lease)
-        firstMinuteEnd = now.monotonic.addingSaturated(Self.firstMinuteLength)
+    init(settings: NodeSettings, at now: Instant) {
+        (began, lease) = (now, settings.lease)
+        refillEnd = now.addingSaturated(Self.refillTime)
         let protection = settings.startupProtection
-        phase =
-            protection > .zero
-            ? .protected(until: now.monotonic.addingSaturated(protection)) : .firstMinute
+        protectionEnd = protection > .zero ? now.addingSaturated(protection) : nil
     }
 
-    // MARK: The question
+    // MARK: The decision
 
-    /// Whether the node may respond with the list. An empty list takes all instances from a client,
-    /// so it also needs the certainty that they have gone.
+    /// Why the reader does not get the list; nil if it does. The first case that fits applies.
+    static func cause(in phase: Phase, _ list: List, for reader: Query.Reader) -> Withholding.Cause?
+    {
+        switch (phase, list, reader) {
+        // A client must be able to find another node, and a provider to learn that it is unknown.
+        case (.serving, _, _), (_, .nodes, _), (_, _, .provider): nil
+        case (.protected, _, _): .protection
+        case (.refusedBySeeds, _, _): .refusedBySeeds
+        case (.refilling, .short(isEmpty: false), .resolver): nil
+        case (.refilling, .short, _): .shortApp
+        case (.refilling, .other, .consumerWithEarlierList): .earlierList
+        case (.refilling, .other, _): nil
+        }
+    }
+
     @inline(__always)
-    func mayServe(
-        _ list: @autoclosure () -> List, isEmpty: Bool = false, replacing held: HeldList = .nothing,
-        at now: Instant
-    ) -> Bool {
-        if isProtected || isBehind, isIncomplete(list()) { return false }
-        guard isEmpty else { return true }
-        switch held {
-        case .nothing, .own: return true
-        case .unstated: return !isBehind
-        case .named(let latest): return isComplete(at: now) && !isBehind || hasHad(latest)
+    func withholding(_ list: @autoclosure () -> List, from reader: Query.Reader, at now: Instant)
+        -> Withholding?
+    {
+        guard isRefilling, let cause = Self.cause(in: phase, list(), for: reader) else {
+            return nil
         }
+        let end = protectionEnd ?? refillEnd
+        return Withholding(cause: cause, remaining: isCopying ? nil : end.map { $0 - now })
     }
 
-    /// The nodes are always listed, so that a client can find another node.
-    private func isIncomplete(_ list: List) -> Bool {
-        switch list {
-        case .app(let app):
-            !AppKey.namesNodes(app.packed.span)
-                && (isProtected || isShutOut || missing.has(MissingInstances.name(of: app)))
-        case .names: isProtected
-        case .allInstances: true
-        }
+    func list(of app: AppKey, isEmpty: Bool = false) -> List {
+        if AppKey.namesNodes(app.packed.span) { return .nodes }
+        return shortApps.contains(app) ? .short(isEmpty: isEmpty) : .other
     }
 
-    /// Whether this node has had all instances of the list with this timestamp. The node may lack
-    /// other instances, but what has left such a list was removed.
-    private func hasHad(_ latest: Int64) -> Bool {
-        isInStepWithPeers && !hasPaused && !isTransferring
-            && (hasRestoredAll || hasInherited && !isBehind || !isFromBefore(latest))
+    /// `needsAllInstances`: as in `Query`.
+    func catalog(needsAllInstances: Bool, needsAllApps: Bool = false) -> List {
+        let isShort = needsAllInstances ? !shortApps.isEmpty : needsAllApps && shortApps.lacksApp
+        return isShort ? .short(isEmpty: false) : .other
     }
 
-    private func isFromBefore(_ latest: Int64) -> Bool {
-        LatestTimestamp.isEarlier(latest, than: began.nanoseconds)
+    /// The most that any client is denied.
+    func report(at now: Instant) -> Withholding? {
+        let reader: Query.Reader = hasMetEarlierList ? .consumerWithEarlierList : .consumer
+        var report = withholding(catalog(needsAllInstances: true), from: reader, at: now)
+        if report?.cause == .shortApp { report?.apps = shortApps.examples }
+        return report
+    }
+
+    // MARK: What a client shows
+
+    /// `known`: the timestamp of the client's list. A client that has the `present` list loses
+    /// nothing by a later one. A list from the future shows that this machine's clock is behind.
+    @inline(__always)
+    mutating func reader(with known: Int64, present: @autoclosure () -> Int64, at now: Moment)
+        -> Query.Reader
+    {
+        // A list with an instance has the time of a write.
+        guard isRefilling, known > TimeSpan.day.nanoseconds, LatestTimestamp.hasContent(known),
+            LatestTimestamp.differ(known, present())
+        else { return .consumer }
+        let (start, soon) = (now.wall - (now.monotonic - began), now.wall + TimeSpan.minute)
+        return reader(
+            hasEarlierList: LatestTimestamp.isEarlier(known, than: start.nanoseconds)
+                || LatestTimestamp.isEarlier(soon.nanoseconds, than: known))
+    }
+
+    /// A client that asks for changes has a list.
+    mutating func reader(askingForChanges client: UInt64) -> Query.Reader {
+        reader(hasEarlierList: isRefilling && !wholeReaders.contains(client))
+    }
+
+    mutating func noteWholeRead(by client: UInt64) {
+        if isRefilling, wholeReaders.count < Self.wholeReadersMax { wholeReaders.insert(client) }
+    }
+
+    private mutating func reader(hasEarlierList: Bool) -> Query.Reader {
+        hasMetEarlierList = hasMetEarlierList || hasEarlierList
+        return hasEarlierList ? .consumerWithEarlierList : .consumer
     }
 
     // MARK: The state
 
     @inline(__always)
-    var isProtected: Bool { if case .protected = phase { true } else { false } }
-    /// Whether the node knows that it lacks instances.
+    var isRefilling: Bool { refillEnd != nil || isProtected || isCopying }
     @inline(__always)
-    var isBehind: Bool { isShutOut || !missing.isEmpty }
+    var isProtected: Bool { protectionEnd != nil }
     @inline(__always)
-    var takesSigns: Bool { if case .settled = phase { false } else { true } }
-    var isTransferring: Bool { transferDeadline != nil }
+    var isCopying: Bool { copyEnd != nil }
 
     @inline(__always)
-    var nextDue: Instant? {
-        switch phase {
-        case .protected(let until): transferDeadline ?? until
-        case .firstMinute: transferDeadline ?? firstMinuteEnd
-        case .settled: transferDeadline
-        }
+    var phase: Phase {
+        if !isRefilling { return .serving }
+        return isProtected ? .protected : isRefusedBySeeds ? .refusedBySeeds : .refilling
     }
 
-    func isComplete(at now: Instant) -> Bool { completeFrom <= now && !isTransferring }
+    /// No other deadline ends during a copy.
+    @inline(__always)
+    var nextDue: Instant? { copyEnd ?? earlier(refillEnd, protectionEnd) }
 
-    /// Whether the node holds enough for its next start to respond from.
-    func holdsAll(at now: Instant) -> Bool { hasRestoredAll || isComplete(at: now) }
-
-    /// An importer's first pod would open its app to consumers, so providers go first.
-    func wantsBackfill(at now: Instant) -> Bool {
-        isProtected || now.addingSaturated(Self.backfillLead) >= firstMinuteEnd
+    /// Whether the node knows all instances, so that its store and its backups are complete. The
+    /// providers of a node with a very short lease are back before the refilling ends.
+    func holdsAll(at now: Instant) -> Bool {
+        !isCopying && refillEnd.map { $0 - now <= Self.refillTime - lease } != false
     }
 
     mutating func take(_ transition: Transition, in step: inout Step) {
-        let now = step.now
+        guard isRefilling || !isFilled else { return }
+        let wasProtected = isProtected
         switch transition {
-        case .portOpened:
-            firstMinuteEnd = now.addingSaturated(Self.firstMinuteLength)
-            if !takesSigns, !holdsAll(at: now) { phase = .firstMinute }
-        case .restoredAll:
-            hasRestoredAll = true
-            settle()
-        case .transferring(let deadline):
-            // A node that had everything stays ready.
-            guard hasBegunTransfer || isProtected || !holdsAll(at: now) else { return }
-            (transferDeadline, hasBegunTransfer) = (deadline, hasBegunTransfer || deadline != nil)
-        case .caughtUp:
-            if isProtected { step.log(.startupProtectionEnded) }
-            (transferDeadline, hasBegunTransfer) = (nil, false)
-            completeFrom = min(completeFrom, now)
-            settle()
-        case .shutOut(let isRefused): isShutOut = isRefused && takesSigns
-        case .pausedLong: (completeFrom, hasPaused) = (now.addingSaturated(lease), true)
+        case .portOpens(let time): refillEnd = time.addingSaturated(Self.refillTime)
+        case .copying(let end):
+            guard isRefilling || hasBegunCopy else { return }
+            (copyEnd, hasBegunCopy) = (end, hasBegunCopy || end != nil)
+        case .filled: (refillEnd, protectionEnd, copyEnd, isFilled) = (nil, nil, nil, true)
+        case .refusedBySeeds(let isRefused): isRefusedBySeeds = isRefused
         case .timePassed:
-            guard transferDeadline ?? .min <= now else { return }
-            transferDeadline = nil
-            if case .protected(let until) = phase, until <= now {
-                phase = .firstMinute
-                step.log(.startupProtectionEnded)
-            }
-            if case .firstMinute = phase, firstMinuteEnd <= now { settle() }
+            guard nextDue ?? .max <= step.now else { return }
+            copyEnd = nil
+            if refillEnd ?? .max <= step.now { refillEnd = nil }
+            if protectionEnd ?? .max <= step.now { protectionEnd = nil }
         }
-    }
-
-    private mutating func settle() {
-        (phase, missing, isShutOut) = (.settled, MissingInstances(), false)
-    }
-
-    // MARK: Signs
-
-    mutating func noteLeftOut(_ key: InstanceKey) { if takesSigns { missing.add(key) } }
-
-    mutating func noteIncomplete(_ app: AppKey) {
-        guard takesSigns, !AppKey.namesNodes(app.packed.span) else { return }
-        missing.addUnnamed(of: MissingInstances.name(of: app))
-    }
-
-    mutating func noteUnknown(id subject: UInt64) {
-        if takesSigns { missing.addUnnamed(of: subject) }
-    }
-
-    mutating func noteRegistration(withID subject: UInt64, in app: AppKey) {
-        if missing.has(subject) { noteIncomplete(app) }
-    }
-
-    /// `upSince`: nil for an instance that has registered again after an empty start.
-    mutating func noteArrival(of key: InstanceKey, upSince: WallTime?) {
-        missing.remove(key)
-        if let upSince, upSince < began { hasInherited = true }
-    }
-
-    /// Called with the timestamps of a client's list and of the node's. `app`: nil for a catalog.
-    mutating func noteClientList(_ known: Int64, present: Int64, of app: AppKey?) {
-        // A list with an instance has the time of a write.
-        guard known > TimeSpan.day.nanoseconds, isFromBefore(known),
-            LatestTimestamp.differ(known, present), LatestTimestamp.hasContent(known)
-        else { return }
-        noteOlderList(of: app)
-    }
-
-    mutating func noteCatalogGiven(hasApp: Bool, to client: UInt32) {
-        if hasApp { catalogReaders = nil }
-        if client != 0, catalogReaders?.count ?? 0 < 1_024 { catalogReaders?.insert(client) }
-    }
-
-    /// A client that asks for changes holds a catalog.
-    mutating func noteChangesWanted(by client: UInt32) {
-        if catalogReaders?.contains(client) == false { noteOlderList(of: nil) }
-    }
-
-    private mutating func noteOlderList(of app: AppKey?) {
-        guard takesSigns, !hasInherited || isTransferring else { return }
-        if let app { noteIncomplete(app) } else { missing.addUnnamed(of: 0) }
+        if wasProtected, !isProtected { step.log(.startupProtectionEnded) }
+        if !isRefilling { (shortApps, wholeReaders, hasMetEarlierList) = (ShortApps(), [], false) }
     }
 }

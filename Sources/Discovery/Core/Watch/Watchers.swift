@@ -10,9 +10,7 @@ struct Waiter {
     var isCompressed = false
     var endsWithList = false
     var endsAtRestart = false
-    /// As in `Query` and its options.
-    var isJudgedAlone = false
-    var hasOwnList = false
+    /// As in `Query`.
     var needsAllInstances = false
     /// The apps that the caller may not read, each with the number of subscriptions before it.
     var denied: [(position: Int, key: AppKey)] = []
@@ -20,19 +18,6 @@ struct Waiter {
     let deadline: Instant
     /// The first of the waiter's subscriptions, which are linked in the order of the request.
     fileprivate(set) var first = noLink
-
-    /// `latest`: the client's timestamp; 0 if it shows no list.
-    @inline(__always)
-    func held(_ latest: Int64 = 0) -> Readiness.HeldList {
-        if hasOwnList { return .own }
-        return latest > 0 ? .named(latest: latest) : isJudgedAlone ? .nothing : .unstated
-    }
-
-    /// For a parked waiter. A client that had this node's list then has seen all that is here.
-    @inline(__always)
-    func held(_ latest: Int64, parkedAt latestHere: Int64) -> Readiness.HeldList {
-        LatestTimestamp.differ(latest, latestHere) ? held() : .own
-    }
 }
 
 /// The end of a list.
@@ -62,6 +47,8 @@ struct Watchers<Topic: SlabIndex> {
         /// The topic is `infra.discovery`: its nodes are shown whatever zone and env the
         /// client names.
         let isNodesApp: Bool
+        /// As in `Query`.
+        let reader: Query.Reader
         /// `App.restarts` when the poll was parked.
         var restarts: UInt16 = 0
         /// The next subscription of the same waiter.

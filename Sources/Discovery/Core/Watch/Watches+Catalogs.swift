@@ -8,63 +8,43 @@ extension Watches {
         _ registry: Registry, in step: inout Step
     ) -> Outcome? {
         if isStopping, query.wait?.options.contains(.endsWithList) == false { return .stopping }
-        guard readiness.mayServe(.names, at: step.now) else { return .notReady }
+        if let withheld = withholding(of: query, at: step.now) { return withheld.outcome }
         let (index, now) = (catalogs.ensure(env), step.now)
         defer { catalogs.tidy(index) }
         guard let wait = query.wait else {
-            guard mayServe(index, replacing: .unstated, registry, at: now) else { return .notReady }
-            let hasApp = catalogs.hasApp(index, besides: nodesApp(registry))
-            readiness.noteCatalogGiven(hasApp: hasApp, to: query.eagerClient)
+            if let client = query.client { readiness.noteWholeRead(by: client) }
             return catalog(index, registry, at: now)
         }
         let latest = catalogs.latest(index)
-        // Only the dashboard waits without `endsWithList`, and it keeps no list.
-        let endsWithList = wait.options.contains(.endsWithList)
         let waiter = Waiter(
-            request: id, endsWithList: endsWithList, isJudgedAlone: !endsWithList,
+            request: id, endsWithList: wait.options.contains(.endsWithList),
             needsAllInstances: query.needsAllInstances,
             deadline: now.addingSaturated(max(.zero, min(wait.hold, settings.pollHold))))
-        if endsWithList { readiness.noteClientList(known, present: latest, of: nil) }
-        let isServed = mayServe(index, to: waiter, replacing: waiter.held(known), registry, at: now)
-        if known <= 0, !isServed { return .notReady }
+        let reader =
+            query.needsAllApps
+            ? readiness.reader(with: known, present: latest, at: step.moment) : .consumer
         let isNews = LatestTimestamp.isNews(latest, to: known)
-        if isServed, isNews {
+        if isNews, reader == .consumer {
             step.journal.statistics.answeredAtOnce += 1
             return catalog(index, registry, at: now)
         }
         if isStopping { return .stopping }
         // A change that is withheld counts as one that comes later.
         let subscription = CatalogWait(
-            topic: index, latest: known, latestHere: isNews && readiness.isBehind ? known : latest,
-            hadInstances: !catalogs.isEmpty(index),
-            isNodesApp: false)
+            topic: index, latest: known, latestHere: isNews ? known : latest,
+            hadInstances: !catalogs.isEmpty(index), isNodesApp: false, reader: reader)
         catalogs.watchers.park(waiter, [subscription], at: now)
         return nil
     }
 
-    /// The caller is no consumer, so its read tells `Readiness` nothing about their catalogs.
-    mutating func readOwnCatalog(
-        of env: [UInt8], partial: Bool, _ registry: Registry, at now: Instant
+    /// If the changes do not lead to the node's catalog, the client takes the catalog instead. So
+    /// the changes can take away as much as the catalog.
+    mutating func readChanges(
+        of env: [UInt8], by client: UInt64, _ registry: Registry, at now: Instant
     ) -> Outcome {
-        let index = catalogs.ensure(env)
-        defer { catalogs.tidy(index) }
-        let isReady = mayServe(index, replacing: .unstated, registry, at: now)
-        guard isReady || (partial && readiness.wantsBackfill(at: now)) else { return .notReady }
-        return catalog(index, registry, at: now)
-    }
-
-    mutating func readCatalogAsItIs(of env: [UInt8], _ registry: Registry, at now: Instant)
-        -> Outcome
-    {
-        let index = catalogs.ensure(env)
-        defer { catalogs.tidy(index) }
-        return catalog(index, registry, at: now)
-    }
-
-    /// If the changes do not lead to the node's catalog, the client takes that instead. After an
-    /// empty start it would lose each app that has not registered again.
-    mutating func readChanges(of env: [UInt8], _ registry: Registry, at now: Instant) -> Outcome {
-        guard readiness.mayServe(.allInstances, at: now) else { return .notReady }
+        var query = Query(.changes(env: env), needsAllInstances: true)
+        query.reader = readiness.reader(askingForChanges: client)
+        if let withheld = withholding(of: query, at: now) { return withheld.outcome }
         let index = catalogs.ensure(env)
         defer { catalogs.tidy(index) }
         return .catalog(catalogs.viewWithChanges(index, of: registry, at: now))
@@ -82,10 +62,8 @@ extension Watches {
             }
             budget -= 1
             let latest = catalogs.latest(index)
-            let waiter = catalogs.watchers.waiter(at: wait.waiter)
-            let held = readiness.isBehind ? waiter.held(wait.latest) : .own
             if LatestTimestamp.differ(latest, wait.latest), latest != wait.latestHere,
-                mayServe(index, to: waiter, replacing: held, registry, at: now)
+                withholding(of: wait, at: now) == nil
             {
                 step.journal.statistics.wokenByChange += 1
                 endWait(wait.waiter, with: catalog(index, registry, at: now), in: &step)
@@ -104,15 +82,12 @@ extension Watches {
     ) -> Outcome {
         let wait = catalogs.watchers.subscriptions(of: waiter)[0]
         let (waiter, latest) = (catalogs.watchers.waiter(at: waiter), catalogs.latest(wait.topic))
-        // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
-        if latest != wait.latest,
-            mayServe(wait.topic, to: waiter, replacing: waiter.held(wait.latest), registry, at: now)
-        {
-            return catalog(wait.topic, registry, at: now)
+        if let withheld = withholding(of: wait, at: now) {
+            return waiter.endsWithList ? withheld.outcome : .unchanged
         }
-        guard waiter.endsWithList else { return .unchanged }
-        return LatestTimestamp.differ(latest, wait.latest)
-            ? .notReady : catalog(wait.topic, registry, at: now)
+        // Two catalogs may share a hash, so only the exact timestamp counts as unchanged.
+        return latest != wait.latest || waiter.endsWithList
+            ? catalog(wait.topic, registry, at: now) : .unchanged
     }
 
     mutating func forgetCatalogWaiter(_ id: RequestID, in step: inout Step) {
@@ -128,17 +103,17 @@ extension Watches {
         }
     }
 
-    /// A catalog with nothing but `infra.discovery` is empty. To a client with a catalog, one that
-    /// lacks apps is as bad.
-    private func mayServe(
-        _ index: CatalogIndex, to waiter: Waiter? = nil, replacing held: Readiness.HeldList,
-        _ registry: Registry, at now: Instant
-    ) -> Bool {
-        if waiter?.isJudgedAlone == true { return true }
-        var isEmpty = !catalogs.hasApp(index, besides: nodesApp(registry))
-        if case .named = held, readiness.isBehind { isEmpty = true }
-        let list: Readiness.List = waiter?.needsAllInstances == true ? .allInstances : .names
-        return readiness.mayServe(list, isEmpty: isEmpty, replacing: held, at: now)
+    /// For a query of a catalog, or of everything.
+    func withholding(of query: Query, at now: Instant) -> Withholding? {
+        let list = readiness.catalog(
+            needsAllInstances: query.needsAllInstances, needsAllApps: query.needsAllApps)
+        return readiness.withholding(list, from: query.reader, at: now)
+    }
+
+    private func withholding(of wait: CatalogWait, at now: Instant) -> Withholding? {
+        let needsAll = catalogs.watchers.waiter(at: wait.waiter).needsAllInstances
+        let list = readiness.catalog(needsAllInstances: needsAll)
+        return readiness.withholding(list, from: wait.reader, at: now)
     }
 
     private mutating func catalog(_ index: CatalogIndex, _ registry: Registry, at now: Instant)
@@ -154,5 +129,13 @@ extension Watches {
         if let outcome { step.respond(to: catalogs.watchers.waiter(at: waiter).request, outcome) }
         catalogs.watchers.remove(waiter)
         catalogs.tidy(index)
+    }
+}
+
+extension Query {
+    /// Whether the client would drop an app that a catalog lacks. The dashboard and the importers
+    /// ask without `endsWithList`.
+    fileprivate var needsAllApps: Bool {
+        wait.map { $0.options.contains(.endsWithList) && !$0.options.contains(.hasOwnList) } == true
     }
 }

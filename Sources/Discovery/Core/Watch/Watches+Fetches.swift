@@ -53,8 +53,8 @@ extension Watches {
     }
 
     mutating func fetch(
-        _ apps: Range<Int>, _ filter: Query.Filter, of query: Query, _ batch: borrowing Batch,
-        _ registry: inout Registry, at now: Instant
+        _ apps: Range<Int>, _ filter: Query.Filter, for reader: Query.Reader,
+        _ batch: borrowing Batch, _ registry: inout Registry, at now: Instant
     ) -> Outcome {
         var list = ViewList(settings)
         var missing: [MissingApp] = []
@@ -64,12 +64,10 @@ extension Watches {
             let target = target(of: asked, batch, registry)
             let zone = target.isNodesApp ? nil : batch.zone(of: filter)
             let isPresent = target.app.map { registry.apps[Int($0)].isPresent(in: zone) } == true
-            guard
-                query.isOfProvider
-                    || readiness.mayServe(
-                        .app(batch.appKey(asked.app)), isEmpty: !isPresent,
-                        replacing: query.isJudgedAlone ? .nothing : .unstated, at: now)
-            else { return .notReady }
+            let withheld = readiness.withholding(
+                readiness.list(of: batch.appKey(asked.app), isEmpty: !isPresent), from: reader,
+                at: now)
+            if let withheld { return withheld.outcome }
             guard isPresent, let app = target.app else {
                 let elsewhere = target.app.map { registry.apps[Int($0)] }
                 let latest = elsewhere.flatMap { $0.instanceCount > 0 ? $0.latest() : nil }

@@ -6,8 +6,7 @@ extension Watches {
     /// can be missed in between.
     mutating func poll(
         _ id: RequestID, _ apps: Range<Int>, _ filter: Query.Filter, _ wait: Query.Wait,
-        isJudgedAlone: Bool, _ batch: borrowing Batch, _ registry: inout Registry,
-        in step: inout Step
+        _ batch: borrowing Batch, _ registry: inout Registry, in step: inout Step
     ) -> Outcome? {
         if isStopping, !wait.options.contains(.endsWithList) { return .stopping }
         let now = step.now
@@ -20,13 +19,12 @@ extension Watches {
             isCompressed: wait.options.contains(.isCompressed),
             endsWithList: wait.options.contains(.endsWithList),
             endsAtRestart: wait.options.contains(.endsAtRestart),
-            isJudgedAlone: isJudgedAlone, hasOwnList: wait.options.contains(.hasOwnList),
             deadline: now.addingSaturated(hold))
         var lacksInstance = wait.options.contains(.needsInstance)
+        var (refusal, mayGetList): (Withholding?, Bool) = (nil, false)
         for index in apps {
             let asked = batch.askedApps[index]
             let target = target(of: asked, batch, registry)
-            if readiness.isProtected, !target.isNodesApp { return .notReady }
             if let env = target.env { waiter.env = env }
             var polled = PolledApp(
                 app: target.app, isNodesApp: target.isNodesApp, isDenied: asked.isDenied,
@@ -41,17 +39,20 @@ extension Watches {
                     !registry.hasDeltaLog(of: app, since: polled.base)
                     && isHeldBack(app, registry, at: now) && throttle.hasServed(app, asked.latest)
             }
-            if readiness.takesSigns, !asked.isDenied {
-                let present = target.app.map { registry.apps[Int($0)].latest(in: waiter.zone) }
-                readiness.noteClientList(
-                    asked.latest, present: present ?? 0, of: batch.appKey(asked.app))
+            if !wait.options.contains(.hasOwnList), !asked.isDenied, !target.isNodesApp {
+                polled.reader = readiness.reader(
+                    with: asked.latest,
+                    present: target.app.map { registry.apps[Int($0)].latest(in: waiter.zone) } ?? 0,
+                    at: step.moment)
             }
-            polled.isWithheld = !readiness.mayServe(.app(batch.appKey(asked.app)), at: now)
-            if hasInstance || polled.isWithheld { lacksInstance = false }
+            let withheld = withholding(of: polled, registry, at: now)
+            if let withheld, withheld.cause == .protection { return withheld.outcome }
+            (refusal, mayGetList) = (withheld, mayGetList || withheld == nil || asked.latest > 0)
+            if hasInstance || withheld != nil { lacksInstance = false }
             polledApps.append(polled)
         }
         // A client without any list does better at another node.
-        if polledApps.allSatisfy({ $0.isWithheld && $0.latest <= 0 }) { return .notReady }
+        if let refusal, !mayGetList { return refusal.outcome }
         if lacksInstance {
             step.journal.statistics.answeredAtOnce += 1
             return .apps([], missing: polledApps.map { MissingApp($0.key(in: registry)) })
@@ -114,15 +115,15 @@ extension Watches {
             let count = registry.apps[Int(app)].count(in: zone, waiter.statuses)
             // The change that is held back counts as one that comes later.
             let isPending =
-                (polled.isHeldBack || polled.isWithheld) && count > 0
-                && LatestTimestamp.isNews(latest, to: polled.latest)
+                (polled.isHeldBack || withholding(of: polled, registry, at: now) != nil)
+                && count > 0 && LatestTimestamp.isNews(latest, to: polled.latest)
             if isPending, polled.isHeldBack { throttle.startTimer(of: app) }
             subscriptions.append(
                 Subscription(
                     topic: app, latest: polled.latest,
                     latestHere: isPending ? polled.latest : latest,
                     base: polled.base, hadInstances: count > 0, isNodesApp: polled.isNodesApp,
-                    restarts: registry.apps[Int(app)].restarts))
+                    reader: polled.reader, restarts: registry.apps[Int(app)].restarts))
             if polled.takesDeltas { keepDeltaLog(of: app, &registry, at: now) }
         }
         polls.park(waiter, subscriptions, at: now)

@@ -14,10 +14,17 @@ extension Watches {
         /// The whole list, which may be empty, or a delta.
         case list
         case missing
-        /// `Readiness` withholds the list, so the app is neither listed nor missing.
+        /// The app is neither listed nor missing. The poll waits for it as for an unchanged app.
         case withheld
-        /// The client needs a list that the node cannot be sure of, so the whole poll is refused.
-        case notReady
+    }
+
+    @inline(__always)
+    func withholding(of polled: PolledApp, _ registry: borrowing Registry, at now: Instant)
+        -> Withholding?
+    {
+        guard readiness.isRefilling else { return nil }
+        let list = readiness.list(of: polled.key(in: registry))
+        return readiness.withholding(list, from: polled.reader, at: now)
     }
 
     /// Decides what a client gets of one app. `isDue`: whether the app is a reason to respond.
@@ -27,30 +34,24 @@ extension Watches {
         to polled: PolledApp, _ waiter: Waiter, on occasion: Occasion,
         _ registry: borrowing Registry, at now: Instant
     ) -> (part: Part, isDue: Bool) {
-        if polled.isWithheld { return (.withheld, false) }
-        if let subscription = polled.subscription {
-            let isDue = hasChanged(subscription, waiter, registry, at: now)
-            let isServed = readiness.mayServe(.app(polled.key(in: registry)), at: now)
-            if isDue || !isServed { return (isServed ? .list : .withheld, isDue) }
+        if withholding(of: polled, registry, at: now) != nil { return (.withheld, false) }
+        if let subscription = polled.subscription,
+            hasChanged(subscription, waiter, registry, at: now)
+        {
+            return (.list, true)
         }
         if polled.isDenied { return (.missing, false) }
         let (app, zone, known) = (polled.app, polled.zone(of: waiter), polled.latest)
         let latest = app.map { registry.apps[Int($0)].latest(in: zone) } ?? registry.emptyLatest
         let count = app.map { registry.apps[Int($0)].count(in: zone, waiter.statuses) } ?? 0
         let isPresent = count > 0 || app.map { registry.apps[Int($0)].isPresent(in: zone) } == true
-        let mayBeEmpty =
-            count == 0
-            && readiness.mayServe(
-                .app(polled.key(in: registry)), isEmpty: true, replacing: waiter.held(known),
-                at: now)
         // The last instance went while the client was between two polls. Every response says so.
         let hasEmptied =
-            mayBeEmpty && known > 0 && (app == nil || LatestTimestamp.differ(latest, known))
+            count == 0 && known > 0 && (app == nil || LatestTimestamp.differ(latest, known))
         switch occasion {
         case .arrival(let emptyIsChange):
-            let countsEmpty = emptyIsChange && (known <= 0 || mayBeEmpty)
-            if LatestTimestamp.isNews(latest, to: known), count > 0 || countsEmpty {
-                return (isPresent || mayBeEmpty ? .list : .notReady, true)
+            if LatestTimestamp.isNews(latest, to: known), count > 0 || emptyIsChange {
+                return (.list, true)
             }
         case .change: break
         case .deadline:
@@ -78,11 +79,9 @@ extension Watches {
                 && latest == subscription.latest
                 && registry.apps[app].restarts != subscription.restarts
         }
-        let (key, isEmpty) =
-            (registry.apps[app].key, registry.apps[app].count(in: zone, waiter.statuses) == 0)
-        let held = waiter.held(subscription.latest, parkedAt: subscription.latestHere)
+        let isEmpty = registry.apps[app].count(in: zone, waiter.statuses) == 0
         return (!isEmpty || subscription.hadInstances)
-            && readiness.mayServe(.app(key), isEmpty: isEmpty, replacing: held, at: now)
+            && withholding(of: PolledApp(subscription), registry, at: now) == nil
     }
 
     /// Puts the parts of a response together. One of the apps must be due.
@@ -105,17 +104,13 @@ extension Watches {
                 // get the rest when they ask again, because it is still new to them then.
                 if !list.add(view), waiter.includesUnchanged { return list.overflow }
             case .missing: missing.append(MissingApp(polled.key(in: registry)))
-            case .withheld: if waiter.includesUnchanged { return .notReady }
-            case .notReady: return .notReady
+            case .withheld:
+                // A client that replaces all it knows would lose the app.
+                guard waiter.includesUnchanged else { break }
+                if let cause = withholding(of: polled, registry, at: now) { return cause.outcome }
             }
         }
         for app in denied { missing.append(MissingApp(app.key)) }
-        // To a client that replaces all it knows, a response says "nothing" of each missing app.
-        let takesListAway =
-            waiter.includesUnchanged
-            && !missing.allSatisfy {
-                readiness.mayServe(.app($0.key), isEmpty: true, replacing: waiter.held(), at: now)
-            }
-        return takesListAway ? .notReady : .apps(list.views, missing: missing)
+        return .apps(list.views, missing: missing)
     }
 }

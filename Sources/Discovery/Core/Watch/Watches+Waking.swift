@@ -119,17 +119,15 @@ extension Watches {
         release(changed.waiter, subscriptions, &registry)
     }
 
-    /// The outcome of a wait with `endsWithList` at its deadline. An empty list that is not the
-    /// client's own would be a change, if this node could be sure of it.
+    /// The outcome of a wait with `endsWithList` at its deadline.
     private mutating func repeatList(
         of subscription: Subscription, for waiter: Waiter, _ registry: inout Registry,
         at now: Instant
     ) -> Outcome {
+        if let withheld = withholding(of: PolledApp(subscription), registry, at: now) {
+            return withheld.outcome
+        }
         let polled = PolledApp(app: subscription.topic, isNodesApp: subscription.isNodesApp)
-        guard readiness.mayServe(.app(polled.key(in: registry)), at: now) else { return .notReady }
-        let view = view(of: polled, for: waiter, &registry, at: now)
-        let isUncertain =
-            view.instanceCount == 0 && LatestTimestamp.differ(view.latest, subscription.latest)
-        return isUncertain ? .notReady : .apps([view])
+        return .apps([view(of: polled, for: waiter, &registry, at: now)])
     }
 }

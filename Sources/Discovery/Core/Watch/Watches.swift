@@ -12,7 +12,8 @@ struct Watches {
     private var viewBuilder: RegistryViewBuilder
 
     var readiness: Readiness
-    private var wasBehind = false
+    /// That of `readiness` at the end of the last step.
+    private var phase: Readiness.Phase
     var polls: Watchers<AppIndex>
     var throttle = WatchThrottle()
     private var restarts = RestartQueue()
@@ -23,7 +24,8 @@ struct Watches {
     init(settings: NodeSettings, nodesAppKey: AppKey, at now: Moment) {
         (self.settings, self.nodesAppKey) = (settings, nodesAppKey)
         viewBuilder = RegistryViewBuilder(at: now.monotonic)
-        readiness = Readiness(settings: settings, at: now)
+        readiness = Readiness(settings: settings, at: now.monotonic)
+        phase = readiness.phase
         polls = Watchers(wakeInterval: settings.wakeInterval, now: now.monotonic)
         catalogs = Catalogs(wakeInterval: settings.wakeInterval, now: now.monotonic)
     }
@@ -78,7 +80,7 @@ struct Watches {
     /// The end of a step: responds to the waiters whose topics have changed.
     @inline(__always)
     mutating func flush(_ registry: inout Registry, in step: inout Step) {
-        if exchange(&wasBehind, with: readiness.isBehind), !wasBehind {
+        if exchange(&phase, with: readiness.phase) != phase, waiterCount > 0 {
             wakeForWithheld(registry, at: step.now)
         }
         if polls.hasWakeUps { wakePolls(&registry, in: &step) }
@@ -175,28 +177,18 @@ struct Watches {
         _ query: Query, _ id: RequestID, _ batch: borrowing Batch, _ registry: inout Registry,
         in step: inout Step
     ) -> Outcome? {
-        if query.needsAllInstances, !readiness.mayServe(.allInstances, at: step.now) {
-            return .notReady
-        }
         switch query.scope {
         case .apps(let apps, let filter):
             guard let wait = query.wait else {
-                return fetch(apps, filter, of: query, batch, &registry, at: step.now)
+                return fetch(apps, filter, for: query.reader, batch, &registry, at: step.now)
             }
-            return poll(
-                id, apps, filter, wait, isJudgedAlone: query.isJudgedAlone, batch, &registry,
-                in: &step)
-        case .catalog(let env, _) where query.isOfOwnApps:
-            return readOwnCatalog(of: env, partial: query.acceptsPartial, registry, at: step.now)
-        case .catalog(let env, _) where query.isOfProvider:
-            return readCatalogAsItIs(of: env, registry, at: step.now)
+            return poll(id, apps, filter, wait, batch, &registry, in: &step)
         case .catalog(let env, let latest):
             return readCatalog(id, of: env, since: latest, query, registry, in: &step)
         case .changes(let env):
-            readiness.noteChangesWanted(by: query.eagerClient)
-            return readChanges(of: env, registry, at: step.now)
+            return readChanges(of: env, by: query.client ?? 0, registry, at: step.now)
         case .allCatalogs, .everything:
-            guard readiness.mayServe(.names, at: step.now) else { return .notReady }
+            if let withheld = withholding(of: query, at: step.now) { return withheld.outcome }
             if case .allCatalogs = query.scope {
                 return .catalog(catalogs.viewOfAllEnvs(of: registry, at: step.now))
             }

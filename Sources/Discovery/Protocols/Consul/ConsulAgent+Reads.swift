@@ -23,7 +23,7 @@ extension ConsulAgent {
 
     private func list(_ list: AgentList) throws(Rejection) -> Decoded {
         var query = Query(.catalog(env: try caller.env()))
-        query.isOfProvider = true
+        query.reader = .provider
         return .operation(.query(query), AnyEncoder(list))
     }
 

@@ -145,7 +145,7 @@ struct ConsulAgent {
         return .lookup(.id(asked)) { found, batch in
             guard let instance = found.instance, let index = instance.index(ofCheck: asked.id)
             else {
-                if !found.isComplete || found.isBehind {
+                if !found.isComplete || found.isWithheld {
                     context.refusedProviders.note(caller.program, at: Clocks.now.monotonic)
                 }
                 return .text(

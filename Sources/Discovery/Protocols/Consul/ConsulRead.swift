@@ -155,7 +155,7 @@ struct ConsulRead {
     {
         if index == 0 {
             var query = watched.query(hold: hold, in: &batch)
-            query.isOfProvider = isOfProvider
+            if isOfProvider { query.reader = .provider }
             return .operation(.query(query), encoders.shared(list))
         }
         if list.kind == .keys {

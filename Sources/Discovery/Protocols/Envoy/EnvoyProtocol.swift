@@ -57,9 +57,8 @@ package struct EnvoyProtocol: RegistryProtocol {
         let zone = try Parameters([("zone", locality.isEmpty ? node.zone : locality)]).name("zone")
         let known = max(0, Int64(version) ?? 0)
         let apps = batch.store(apps: [(resource.app, known)])
-        // After an empty start, a client with a list from before gets 503 in place of an empty
-        // list, so that it keeps its endpoints. That lasts a lease, 90 s by default, unless a peer
-        // sends everything earlier; see `Readiness.mayServe`.
+        // A refilling node gives a client with a list from before its start 503, so that the client
+        // keeps its endpoints; see `Readiness`.
         let wait = Query.Wait(hold: hold(request), options: [.emptyIsChange, .endsWithList])
         var query = Query(.apps(apps), wait: wait)
         query.weightUse = .followed

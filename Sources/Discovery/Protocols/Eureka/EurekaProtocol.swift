@@ -134,15 +134,11 @@ private struct EurekaRoutes {
             var list = EurekaList(kind: kind(path), format: Self.format(of: request))
             list.refillsApps = list.kind == .delta && Self.isFromNodeJS(request)
             let scope: Query.Scope = list.kind == .delta ? .changes(env: env) : .catalog(env: env)
-            var query = Query(scope)
-            if case .instance = list.kind { query.isOfProvider = true }
-            query.needsAllInstances = !query.isOfProvider
-            // Netflix's client asks for no delta while its list is empty. eureka-js-client does.
-            let agent = request.text(of: "User-Agent") ?? ""
-            if list.kind == .all || list.kind == .delta, !agent.contains("Java") {
-                let name = "\(request.clientAddress) \(agent)"
-                query.eagerClient =
-                    UInt32(truncatingIfNeeded: ByteHash.common.wide(name.utf8.span)) | 1
+            var query = Query(scope, needsAllInstances: true)
+            if case .instance = list.kind { query.reader = .provider }
+            if list.kind == .all || list.kind == .delta {
+                let name = "\(request.clientAddress) \(request.text(of: "User-Agent") ?? "")"
+                query.client = ByteHash.common.wide(name.utf8.span)
             }
             return .operation(.query(query), AnyEncoder(list))
         }
@@ -163,7 +159,7 @@ private struct EurekaRoutes {
                 let apps = batch.store(apps: [(found.app ?? app, 0)])
                 var query = Query(.apps(apps, .anyStatus))
                 // fargo reads its own instance before and after it registers.
-                query.isOfProvider = list.kind != .app
+                if list.kind != .app { query.reader = .provider }
                 return .operation(.query(query), AnyEncoder(list))
             }
         }

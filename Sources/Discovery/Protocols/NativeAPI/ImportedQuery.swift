@@ -25,9 +25,8 @@ struct ImportedQuery: TruncationReporter {
             // Any team can put this source on its own instances.
             var read = Query(.catalog(env: env))
             read.isOfOwnApps = true
-            // Even with `partial`, an env without instances can get -500 for the first 40 s after
-            // an empty start; see `Readiness.wantsBackfill`.
-            read.acceptsPartial = parameters.text("partial") == "true"
+            // With `partial`, a node that withholds all lists can be filled.
+            if parameters.text("partial") == "true" { read.reader = .provider }
             return .operation(.query(read), AnyEncoder(query))
         }
         route.refusesUnknownToken = true

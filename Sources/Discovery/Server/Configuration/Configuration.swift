@@ -151,7 +151,7 @@ extension Configuration {
             protocols: protocols)
         let isLocalTrial = isTrial && configuration.listen.isLoopback
         if isLocalTrial { configuration.checks.allowLoopback() }
-        configuration.node.takesHeartbeatsForSigns = !isLocalTrial
+        configuration.node.withholdsShortApps = !isLocalTrial
         reader.rejectUnknown()
         if !reader.problems.isEmpty {
             throw ConfigurationProblems(all: reader.problems)

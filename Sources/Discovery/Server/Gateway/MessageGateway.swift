@@ -116,12 +116,13 @@ final class MessageGateway {
                 let names = batch.store(apps: apps.map { (key: $0, latest: 0) })
                 noteRead(Query(.apps(names)), of: message, &batch)
                 batch.rewind(to: mark)
-                return found.isBehind ? .refused : .noApp(isSuffix: found.isSuffix)
+                return found.isWithheld ? .refused : .noApp(isSuffix: found.isSuffix)
             }
             let asked = (found.spellings.isEmpty ? [app] : found.spellings).map {
                 (key: $0, latest: Int64(0))
             }
-            let read = Query(.apps(batch.store(apps: asked)))
+            var read = Query(.apps(batch.store(apps: asked)))
+            read.reader = .resolver
             let query = Operation.query(read)
             if let caller {
                 var encoder = AnyEncoder(StatusEncoder())

@@ -83,6 +83,7 @@ final class StreamWait {
         case .catalog:
             var query = watched.query(latest: known, hold: hold, in: &batch)
             query.needsAllInstances = basis != .ownList
+            if basis == .ownList { query.wait?.options.insert(.hasOwnList) }
             return query
         }
     }

@@ -106,7 +106,8 @@ struct MetricsPage: Sendable {
         for (state, isSet) in [
             ("self_preservation", report.isSelfPreserving),
             ("startup", report.isProtectedAtStart), ("joining", report.isJoining),
-            ("empty_start", report.withholdsLists), ("stopping", report.isStopping),
+            ("empty_start", report.withholding != nil && !report.isProtectedAtStart),
+            ("stopping", report.isStopping),
         ] {
             text.gauge(
                 "discovery_protected",

@@ -74,8 +74,13 @@ struct Diagnosis {
             cause = "is about to stop"
         } else if report.isJoining || node.isTransferring {
             cause = "has not finished copying the registry"
-        } else if report.isProtectedAtStart {
-            cause = "has started without records, and refuses reads for now"
+        } else if let withheld = report.withholding {
+            let names = withheld.apps.filter(node.isReadable).map {
+                String(decoding: $0.packed[$0.appid.range], as: UTF8.self)
+            }
+            cause =
+                withheld.predicate
+                + (names.isEmpty ? "" : ", such as \(names.joined(separator: ", "))")
         } else {
             return []
         }

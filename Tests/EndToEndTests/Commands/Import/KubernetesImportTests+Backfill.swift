@@ -30,9 +30,8 @@ extension SideBySideTests.KubernetesImportTests {
         for link in links { link.set(.broken) }
         let seats = try NodeGroup(["sh001", "sh001"], proxies: links, ports: ports, starts: false)
             .seats
-        // Only a peer that has run for a lease can end the protection.
         let group = try NodeGroup(seats) { seat in
-            "registry.lease_seconds = 5\n" + (seat.name == "node2" ? Self.protection : "")
+            (seat.name == "node2" ? Self.protection : "")
                 + NodeGroup.settings(of: seat, among: seats)
         }
         let (node, cutOff) = (try group[0], try group[1])
@@ -54,7 +53,8 @@ extension SideBySideTests.KubernetesImportTests {
         try #require(try node.lists("a", "d", "e") && !cutOff.givesLists)
         stop(importer)
         for link in links { link.set(.open) }
-        try #require(try eventually(within: 30) { try cutOff.givesLists })
+        // Only a peer that has refilled can end the protection.
+        try #require(try eventually(within: 60) { try cutOff.givesLists })
         for each in [cutOff, node] {
             #expect(try each.upHosts.sorted() == ["a", "d", "e"].map { "\($0).shop.east.k8s" })
         }

@@ -31,7 +31,7 @@ enum Delivery {
         case .poll(let app, let latest, let zone, let hold):
             let apps = batch.store(apps: [(Names.app(app), latest)])
             let filter = Query.Filter(zone: batch.store(Array(zone.utf8)))
-            let query = Query(.apps(apps, filter), wait: Query.Wait(hold: hold)).judgedAlone()
+            let query = Query(.apps(apps, filter), wait: Query.Wait(hold: hold))
             batch.inputs.append(.requested(id, .query(query)))
         }
     }
@@ -43,7 +43,7 @@ enum Delivery {
         case .nodes: batch.inputs.append(.requested(id, .nodes()))
         case .fetchAll:
             let query = Query(.everything, needsAllInstances: true)
-            batch.inputs.append(.requested(id, .query(query.judgedAlone())))
+            batch.inputs.append(.requested(id, .query(query)))
         case .exchange(let exchange):
             batch.inputs.append(.requested(id, .exchange(exchange)))
         case .set(let changes, let version, let isSameZone):

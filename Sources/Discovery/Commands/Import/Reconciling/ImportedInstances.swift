@@ -22,8 +22,8 @@ struct ImportedInstances: Sendable {
         ImportedInstances(registry: try registry.at(node), env: env, source: source)
     }
 
-    /// Nil while no node gives lists, as after an empty start. `partial`: such a node gives what it
-    /// has so far.
+    /// Nil while no node gives lists, as under startup protection. `partial`: such a node gives
+    /// what it has so far.
     func read(partial: Bool = false) throws(CommandFailure) -> [ImportKey: WantedInstance]? {
         try readWithCoverage(partial: partial)?.held
     }

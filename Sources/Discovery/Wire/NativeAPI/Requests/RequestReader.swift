@@ -63,26 +63,24 @@ package struct RequestReader: ~Copyable {
         case .cancel: return (.cancel(try cancellation(&batch)), .plain)
         case .set: return (.set(try setting()), .plain)
         case .fetch:
-            return (
-                .query(try fetch(&batch).judgedAlone(weights: .ignored)), .fetch(requestedShape)
-            )
+            return (.query(try fetch(&batch).with(weights: .ignored)), .fetch(requestedShape))
         case .fetchs:
-            let query = try fetchMany(&batch).judgedAlone(weights: .ignored)
+            let query = try fetchMany(&batch).with(weights: .ignored)
             return (.query(query), asks(for: "liveness") ? .liveness : .fetchs(requestedShape))
         case .fetchAll:
             let format: ResponseFormat =
                 asks(for: "registered") ? .registered : asks(for: "held") ? .held : .plain
             let query = Query(.everything, needsAllInstances: true)
-            return (.query(query.judgedAlone(weights: .ignored)), format)
-        case .poll: return (.query(try poll(holdHeader, &batch).judgedAlone()), .poll)
+            return (.query(query.with(weights: .ignored)), format)
+        case .poll: return (.query(try poll(holdHeader, &batch)), .poll)
         case .polls:
             let query = try polls(holdHeader, &batch)
-            if fields.first(.cursor).isEmpty { return (.query(query.judgedAlone()), .polls) }
+            if fields.first(.cursor).isEmpty { return (.query(query), .polls) }
             // The Swift library and `discovery watch` are the clients that ask for deltas.
-            return (.query(query.judgedAlone(weights: .followed)), .deltas)
+            return (.query(query.with(weights: .followed)), .deltas)
         case .balance:
             let (query, zone) = try balance(&batch)
-            return (.query(query.judgedAlone(weights: .followed)), .balance(zone: zone))
+            return (.query(query.with(weights: .followed)), .balance(zone: zone))
         case .nodes: return (.nodes(ofAllZones: fields.flag(.allZones)), .plain)
         case .drain: return (.drain(try drainRequest()), .plain)
         case .undrain: return (.drain(try undrainRequest()), .plain)
