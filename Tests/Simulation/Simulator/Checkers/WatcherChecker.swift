@@ -16,7 +16,7 @@ final class WatcherChecker: Checker {
                 let look = world.look(
                     at: Names.app(watcher.app), zone: watcher.zone, statuses: 1, on: host)
             else {
-                guard missesEmptyList(watcher, at: host, world) else { continue }
+                guard missesEmptyList(watcher, world) else { continue }
                 return "w\(watcher.index) at \(host.name) keeps instances of the empty "
                     + "app.\(watcher.app)"
             }
@@ -30,14 +30,10 @@ final class WatcherChecker: Checker {
         return nil
     }
 
-    /// http-api.md: the empty list may come only at the end of the next poll's wait. It need not
-    /// come for a timestamp of 0 or from before the node's start, nor in the node's first minute.
-    private func missesEmptyList(_ watcher: Watcher, at host: Host, _ world: World) -> Bool {
-        guard let source = watcher.source, source == (host.index, host.incarnation) else {
-            return false
-        }
-        let since = max(world.lastChange, host.opened + TimeSpan.minute)
-        return watcher.hasInstances && watcher.latest != 0
-            && world.now - since > 2 * world.options.pollHold + TimeSpan.second
+    /// http-api.md: the empty list may come only at the end of the next poll's wait, and does not
+    /// come for a timestamp of 0.
+    private func missesEmptyList(_ watcher: Watcher, _ world: World) -> Bool {
+        watcher.hasInstances && watcher.latest != 0
+            && world.now - world.lastChange > 2 * world.options.pollHold + TimeSpan.second
     }
 }

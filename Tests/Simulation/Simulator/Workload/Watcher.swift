@@ -16,6 +16,8 @@ struct Watcher {
     var hasInstances = false
     /// The process that gave the timestamp.
     var source: (host: Int, incarnation: Int)?
+    /// When the consumer got its list.
+    var listTime = TimeSpan.zero
     /// Whether a poll is under way, so that the consumer can hang up.
     var isPolling = false
     var answers = 0

@@ -61,6 +61,7 @@ extension World {
             watchers[index].signature = seen.signature
             watchers[index].hasInstances = !seen.isEmpty
             watchers[index].source = (watchers[index].host, answer.incarnation)
+            watchers[index].listTime = now
         case (-304, _):
             trace.add(now, "w\(index)", "told", "nothing new")
         default:

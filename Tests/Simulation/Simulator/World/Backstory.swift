@@ -78,7 +78,7 @@ enum Backstory {
         return disk
     }
 
-    private static func row(of key: InstanceKey, at time: WallTime) -> Transaction.Row {
+    static func row(of key: InstanceKey, at time: WallTime) -> Transaction.Row {
         // Without a port, no node probes the instance.
         let content = InstanceContent(
             region: [], version: [], addrs: [Array("unix:///run/db".utf8)],

@@ -2,6 +2,10 @@ import DiscoveryCore
 
 /// What a machine's disk holds of its node. It outlives the process.
 struct Disk {
+    /// What a start finds.
+    enum Fate: CaseIterable { case fresh, old, fromFuture, lost }
+
+    private var missing = 0
     private var time: WallTime?
     private var label: Transaction.Label?
     private(set) var rows: [InstanceKey: Transaction.Row] = [:]
@@ -17,11 +21,20 @@ struct Disk {
             self = Disk()
             return false
         }
-        (time, label) = (transaction.time, transaction.label)
+        (time, label, missing) = (transaction.time, transaction.label, transaction.missing)
         if transaction.isCaughtUp { isLost = false }
         if transaction.startsOver { rows = [:] }
         for row in transaction.rows { rows[row.key] = row.record == nil ? nil : row }
         return true
+    }
+
+    mutating func suffer(_ fate: Fate) {
+        switch fate {
+        case .fresh: break
+        case .old: time = time.map { $0 - 20 * TimeSpan.minute }
+        case .fromFuture: time = time.map { $0 + 400 * TimeSpan.day }
+        case .lost: self = Disk()
+        }
     }
 
     /// What the next start reads; nil if nothing was written.
@@ -32,7 +45,7 @@ struct Disk {
                 $0.key.packed.lexicographicallyPrecedes($1.key.packed)
             }
             var stored = Transaction(time: time, rows: sorted)
-            stored.label = label
+            (stored.label, stored.missing) = (label, missing)
             return stored
         }
     }

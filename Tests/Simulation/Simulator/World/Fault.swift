@@ -107,6 +107,13 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case restarts
     /// A few providers share machines, of which one or two lose their power.
     case smallEnv = "small-env"
+    /// Most or all nodes restart within seconds, each from a store with a `Disk.Fate`.
+    case coldStarts = "cold-starts"
+    /// The cluster returns from its stores, and one node at another time; see `LateStore`.
+    case lateStore = "late-store"
+
+    /// These kinds make worlds of their own, which are beyond the conditions of the guarantees.
+    static let ofStarts: Set<FaultKind> = [.coldStarts, .lateStore]
 
     /// The kinds that put crash reports to the test. They come with `kills`.
     static let ofCrashes: [FaultKind] = [.edits, .ports, .lastHeartbeats, .restarts]
@@ -123,6 +130,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     static let once: Set<FaultKind> = [
         .outages, .brokenNode, .correctedClock, .thinLinks, .successors, .farClients,
         .closedFirewall, .longOutage, .movers, .loadTests, .twins, .twinOutage, .smallEnv,
+        .coldStarts, .lateStore,
     ]
 
     /// Kinds that are drawn together, each with the same chance. The others have a stream of their
@@ -163,6 +171,12 @@ enum Fault {
     case stop(Int)
     case start(Int)
     case loseStore(Int)
+    /// The host is down.
+    case alterStore(Int, Disk.Fate)
+    /// The name that is the host's seed gets the addresses of all hosts.
+    case publishSeeds(Int)
+    /// A program with a lease takes the name of `LateStore.tool`.
+    case replaceTool
     case pause(Int, isPaused: Bool)
     /// The host accepts connections and requests, and never answers.
     case halfOpen(Int, isHalfOpen: Bool)

@@ -144,6 +144,8 @@ struct FaultPlan {
                 add(random.time(TimeSpan.second...end), .mishap(mishap, lot: lot, host: host))
             }
         case .restarts: restart(random.chance(500) ? [host] : Array(hosts.indices), from, &random)
+        case .coldStarts: startCold(sparing: host > 0 && random.chance(300) ? host : nil, &random)
+        case .lateStore: faults += LateStore.draw(options, hostCount: hosts.count, &random)
         case .smallEnv:
             for machine in [host, other + 1].prefix(random.number(1...2)) {
                 // By then every provider has sent a heartbeat.
@@ -177,6 +179,18 @@ struct FaultPlan {
         let share = random.chance(300) ? 400 : 0
         for provider in 0..<Self.providersMax where random.chance(share) {
             for host in hosts.indices { cut(provider: provider, host, time, .max) }
+        }
+    }
+
+    /// In half of the worlds, all stores have the same fate.
+    private mutating func startCold(sparing spared: Int?, _ random: inout SplitMix64) {
+        let time = random.time(30 * TimeSpan.second...60 * TimeSpan.second)
+        let fates = Disk.Fate.allCases
+        let common = random.chance(500) ? random.number(0...fates.count - 1) : nil
+        for node in hosts.indices where node != spared {
+            add(time, .crash(node))
+            add(time, .alterStore(node, fates[common ?? random.number(0...fates.count - 1)]))
+            add(time + random.time(.nanosecond...8 * TimeSpan.second), .start(node))
         }
     }
 

@@ -68,6 +68,7 @@ final class Host {
     }
 
     var name: String { isBilibili ? "g\(index)" : "n\(index)" }
+    var asSeed: ClusterSettings.ConfiguredNode { .init(address: address, zone: zoneName) }
     var isRunning: Bool { if case .none = process { false } else { true } }
 
     var own: OwnNode? {

@@ -123,6 +123,11 @@ package struct Options: Sendable {
             faults.insert(.loadTests)
         }
         drawDeaths()
+        var starts = SplitMix64(seed: seed, stream: 33)
+        if !faults.isEmpty, starts.chance(50) {
+            addStarts(starts.chance(700) ? .coldStarts : .lateStore)
+            return
+        }
         var disks = SplitMix64(seed: seed, stream: 20)
         if faults.contains(.stores), bilibiliNodes.isEmpty, !faults.contains(.smallEnv),
             faults.isDisjoint(with: Self.hidingStores)
@@ -165,6 +170,13 @@ package struct Options: Sendable {
         faults = faults.intersection([.kills, .stores, .drift]).union([.smallEnv])
         (bilibiliNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
         (providers, seconds, changeInterval) = (6 + providers / 2, 120, 1_000 * TimeSpan.day)
+    }
+
+    private mutating func addStarts(_ kind: FaultKind) {
+        faults = faults.intersection([.drift, .duplication]).union([kind, .stores])
+        (bilibiliNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
+        (providers, seconds) = (min(providers, 30), 120)
+        if kind == .lateStore, nodes == [1] { nodes = [2] }
     }
 
     var instancesPerMachine: Int { faults.contains(.smallEnv) ? 1 + Int(seed % 3) : 1 }
@@ -293,7 +305,7 @@ package struct Options: Sendable {
         added.append(kind)
         // These two are judged only beside the faults that they have chosen.
         if kind != .slowLinks { faults.subtract([.brokenNode, .correctedClock]) }
-        faults.remove(.smallEnv)
+        faults.subtract(FaultKind.ofStarts.union([.smallEnv]))
         var random = SplitMix64(seed: seed, stream: 7)
         switch kind {
         case .stalls:
@@ -330,6 +342,7 @@ package struct Options: Sendable {
         case .edits, .ports, .lastHeartbeats: faults.insert(.kills)
         case .restarts: faults.formUnion([.kills, .stores])
         case .smallEnv: addSmallEnv()
+        case .coldStarts, .lateStore: addStarts(kind)
         case .kills: if random.chance(500) { faults.formIntersection(CrashChecker.healthy) }
         default: break
         }

@@ -2,23 +2,27 @@ extension World {
     /// The checkers that understand the faults of the world.
     static func checkers(for options: Options) -> [any Checker] {
         var all: [any Checker] = [AnswerChecker(), ConvergenceChecker()]
-        all += mechanisms(options.faults) + guarantees(options)
         let faults = options.faults
+        // Garbage makes a peer look like a bilibili node, whose copy counts as complete.
+        if options.bilibiliNodes.isEmpty, !faults.contains(.garbage) { all.append(RefillChecker()) }
+        if faults.contains(.lateStore) { all.append(LateStoreChecker()) }
+        all += faults.isDisjoint(with: FaultKind.ofStarts) ? others(options) : [WatcherChecker()]
+        return all.filter { $0 is Facts || $0.name == options.onlyChecker ?? $0.name }
+    }
+
+    private static func others(_ options: Options) -> [any Checker] {
+        let faults = options.faults
+        var all = mechanisms(faults) + guarantees(options)
         if faults.contains(.thinLinks) { all += [BatchChecker(), PacingChecker()] }
         if faults.contains(.movers) { all.append(MoverChecker()) }
         if faults.contains(.twins) { all.append(TwinChecker()) }
         if faults.contains(.kills) { all.append(CrashReportChecker()) }
         if faults.contains(.smallEnv) { all.append(SmallEnvChecker()) }
         if faults.contains(.mirrors) { all.append(CopyChecker()) }
-        if faults.contains(.stores) {
-            all += [StoreChecker(), DurabilityChecker()]
-        } else if options.bilibiliNodes.isEmpty, !faults.contains(.garbage) {
-            // Garbage makes a peer look like a bilibili node, whose copy counts as complete.
-            all.append(PartialListChecker())
-        }
+        if faults.contains(.stores) { all += [StoreChecker(), DurabilityChecker()] }
         if faults.contains(.traffic) { all += [TrafficChecker(), ShapingChecker()] }
         if faults.isDisjoint(with: OvertakingChecker.unjudged) { all.append(OvertakingChecker()) }
-        return all.filter { $0 is Facts || $0.name == options.onlyChecker ?? $0.name }
+        return all
     }
 
     /// Most of these take the write with the highest version for the last one, and the status of

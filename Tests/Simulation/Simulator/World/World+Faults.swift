@@ -36,6 +36,14 @@ extension World {
         case .loseStore(let host):
             trace.add(now, hosts[host].name, "store", "is deleted")
             hosts[host].disk.isDoomed = true
+        case .alterStore(let host, let fate):
+            trace.add(now, hosts[host].name, "store", "is \(fate)")
+            hosts[host].disk.suffer(fate)
+        case .publishSeeds(let host): publishSeeds(to: hosts[host])
+        case .replaceTool:
+            let content = Names.content(provider: 0, revision: 0)
+            let registration = Registration(key: LateStore.tool, content: content, status: .up)
+            take(.register(registration), at: hosts[0])
         case .pause(let host, let isPaused): pause(hosts[host], isPaused: isPaused)
         case .halfOpen(let host, let isHalfOpen):
             trace.add(now, hosts[host].name, isHalfOpen ? "half-open" : "whole", "")

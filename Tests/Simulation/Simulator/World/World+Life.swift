@@ -17,9 +17,8 @@ extension World {
         trace.add(now, host.name, "start", "for the \(host.incarnation). time")
         setBootClock(of: host)
         let moment = host.clock.moment(at: now)
-        let seeds = seeds(of: host).map {
-            ClusterSettings.ConfiguredNode(address: $0.address, zone: $0.zoneName)
-        }
+        let isAlone = LateStore.hasSeedName(options) && host === hosts.last
+        let seeds = (isAlone ? [host] : seeds(of: host)).map(\.asSeed)
         if host.isBilibili {
             let node = BilibiliNode(
                 zone: host.zoneName, address: host.address, hostname: "node\(host.index)",
@@ -59,6 +58,12 @@ extension World {
         return hosts.filter { $0.index == 0 || $0 === host }
     }
 
+    func publishSeeds(to host: Host) {
+        var batch = Batch()
+        batch.inputs.append(.reconfigured(settings(host, hosts.map(\.asSeed))))
+        step(host, batch)
+    }
+
     private func settings(_ host: Host, _ seeds: [ClusterSettings.ConfiguredNode]) -> NodeSettings {
         var settings = NodeSettings()
         settings.zone = host.zoneName
@@ -73,6 +78,7 @@ extension World {
         settings.hasStore = hasStore(host)
         settings.addressesOverlap = options.seed.isMultiple(of: 2)
         settings.cluster.configured = seeds
+        settings.cluster.hasSeedNames = LateStore.hasSeedName(options)
         settings.cluster.buckets = World.bucketCount
         if !options.faults.isDisjoint(with: [.oldStores, .longOutage]) {
             (settings.clusterName, settings.tombstonesMax) = (

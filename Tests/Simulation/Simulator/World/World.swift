@@ -170,8 +170,9 @@ package final class World {
         if hosts.contains(where: { $0.own?.node.isProtectedAtStart == true }) {
             end += options.startupProtection
         }
-        // The same goes for lists that are withheld.
-        if hosts.contains(where: { $0.own?.node.withholdsLists == true }) { end += TimeSpan.minute }
+        // A consumer with a list from before a node's start waits while the node refills.
+        let opened = hosts.map(\.opened).max() ?? .zero
+        end += max(.zero, opened + RefillChecker.refillTime - now)
         // A node that protects its instances must still learn that they renew again.
         if hosts.contains(where: { $0.own?.node.isSelfPreserving == true }) {
             end = max(end, now + options.lease / 3 + 15 * TimeSpan.second)
@@ -227,6 +228,10 @@ package final class World {
             if options.faults.contains(.longOutage) {
                 if !isLate { start = 15 * start }
                 host.disk = Backstory.diskAfterOutage(of: host, among: hosts.count, options)
+            }
+            if options.faults.contains(.lateStore) {
+                host.disk = LateStore.disk(of: host, options)
+                continue
             }
             queue.push(.fault(.start(host.index)), at: start)
         }
