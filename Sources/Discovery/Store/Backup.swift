@@ -83,9 +83,12 @@ package enum Backup {
     package static func restore(_ path: String, into folder: String) throws -> Outcome {
         var contents = try read(path)
         contents.stored?.isRestoredBackup = true
+        let stamp = WriteStamp(in: folder)
+        // The folder's numbers go on, wherever the file comes from.
+        contents.number = stamp.number ?? 0
         let kept = try StoreFolder(folder)
             .replace(with: contents, keepingAs: "replaced", isCopy: false)
-        WriteStamp(in: folder).remove()
+        stamp.remove()
         LossMarker(in: folder).remove()
         do {
             return Outcome(contents, kept: kept, renamed: try RefusedFiles.noteRestored(path))

@@ -19,6 +19,9 @@ package final class Store {
     private var identity: FileIdentity?
     private let marker: LossMarker
     private let stamp: WriteStamp
+    /// That of the last transaction. It goes on rising in a file that replaces another, so that the
+    /// former file counts as an earlier copy.
+    private var number: Int64
     /// What makes the store whole again; nil unless it has a `LossMarker`.
     private var remedy: Remedy?
     /// Whether the file was missing or had no byte at the start, although a node has used the
@@ -49,6 +52,7 @@ package final class Store {
     ) throws(StoreInUse) {
         (self.path, self.report) = (path, report)
         (marker, stamp) = (LossMarker(in: path), WriteStamp(in: path))
+        number = stamp.number ?? 0
         remedy = marker.exists ? .peer : nil
         let size = Files.status(StoreFolder.file(in: path))?.st_size
         hasVanished = size == 0 || StoreFolder.lacksFile(path)
@@ -96,7 +100,9 @@ package final class Store {
         }
         guard let contents else { return nil }
         reportUnreadable(of: contents)
-        if lacksLastWrites(contents.stored) {
+        let stamped = stamp.number
+        number = max(contents.number, stamped ?? number)
+        if let stamped, remedy == nil, contents.stored == nil || contents.number < stamped {
             noteIncomplete("registry.db-wal is spoilt or gone, or registry.db is an earlier copy")
         }
         return contents.stored
@@ -152,8 +158,9 @@ package final class Store {
                 try marker.create()
                 remedy = .memory
             }
-            try tables.append(transaction, moving: unreadable)
-            stamp.set(to: transaction.time)
+            number += 1
+            try tables.append(transaction, number: number, moving: unreadable)
+            stamp.set(to: number)
             unreadable = []
             identity?.noteWrite()
         } catch {
@@ -250,12 +257,6 @@ package final class Store {
         }
         guard hasRecord else { return report(.problem(text + last.reason)) }
         noteIncomplete(text + last.reason)
-    }
-
-    /// A file without a label was last written by a release that sets no stamp.
-    private func lacksLastWrites(_ stored: Transaction?) -> Bool {
-        guard let written = stamp.time, remedy == nil else { return false }
-        return stored.map { $0.label != nil && $0.time < written } ?? true
     }
 
     private func noteIncomplete(_ cause: String) {

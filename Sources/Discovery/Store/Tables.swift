@@ -5,6 +5,8 @@ internal import DiscoveryWire
 struct Contents {
     /// Nil if nothing was ever written.
     var stored: Transaction?
+    /// That of the last transaction; see `WriteStamp`. Releases up to 2.0 leave it as it is.
+    var number: Int64 = 0
     var unreadable: [UnreadableRow] = []
 }
 
@@ -70,6 +72,7 @@ final class Tables {
         CREATE TABLE IF NOT EXISTS events (id INTEGER PRIMARY KEY, event BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS last_write
             (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, missing INTEGER NOT NULL);
+        CREATE TABLE IF NOT EXISTS last_number (id INTEGER PRIMARY KEY, number INTEGER NOT NULL);
         CREATE TABLE IF NOT EXISTS label
             (id INTEGER PRIMARY KEY, time INTEGER NOT NULL, cluster BLOB, env BLOB,
              forgotten INTEGER, restored INTEGER, unconfirmed INTEGER)
@@ -116,7 +119,9 @@ final class Tables {
             return Contents()
         }
         try readLabel(into: &stored)
-        return Contents(stored: stored)
+        guard try database.hasTable("last_number") else { return Contents(stored: stored) }
+        return Contents(
+            stored: stored, number: try database.integer("SELECT number FROM last_number"))
     }
 
     /// `forCopy`: the file is to be replaced, so rows of unknown kinds count as unreadable.
@@ -231,12 +236,15 @@ final class Tables {
             guard var stored = contents.stored else { return }
             stored.rows.removeAll { $0.record == nil }
             _ = try write(stored, into: "records", labelTime: stored.time.nanoseconds)
+            try write(number: contents.number)
         }
     }
 
     /// Writes all or nothing. The unreadable rows move to their own table first, so that no write
     /// replaces one. After an error, the file has to be opened again.
-    func append(_ transaction: Transaction, moving unreadable: [UnreadableRow]) throws(StoreError) {
+    func append(
+        _ transaction: Transaction, number: Int64, moving unreadable: [UnreadableRow]
+    ) throws(StoreError) {
         precondition(format == .current, "a file of an earlier format is migrated first")
         if journalBytes >= Journal.bytesMax { try fold() }
         try database.transaction { () throws(StoreError) in
@@ -248,6 +256,7 @@ final class Tables {
                 surplus = SurplusEvents()
             }
             journalBytes += try write(transaction, into: "journal", labelTime: Journal.labelTime)
+            try write(number: number)
         }
         hasJournal = true
     }
@@ -277,6 +286,12 @@ final class Tables {
         try insertion.run()
         try writeLabel(of: transaction, time: labelTime)
         return size
+    }
+
+    private func write(number: Int64) throws(StoreError) {
+        let insertion = try statement("REPLACE INTO last_number VALUES (1, ?)")
+        insertion.bind(number, at: 1)
+        try insertion.run()
     }
 
     private func writeLabel(of transaction: Transaction, time: Int64) throws(StoreError) {

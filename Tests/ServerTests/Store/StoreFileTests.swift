@@ -188,6 +188,61 @@ import Testing
         #expect(try open().load() == nil && names.contains("registry.broken.db"))
     }
 
+    /// Starts the store, and writes one transaction at each time.
+    private func run(writingAt times: WallTime...) throws {
+        let store = try open()
+        _ = try store.load()
+        for time in times { #expect(try store.write(Transaction(time: time)) == .synced) }
+    }
+
+    private func bytes(of name: String) throws -> Data {
+        try Data(contentsOf: folder.url.appending(path: name))
+    }
+
+    private var isLost: Bool {
+        get throws {
+            try run()
+            return LossMarker(in: folder.path).exists
+        }
+    }
+
+    @Test func `a kill before the stamp is no loss, although the clock has gone back`() throws {
+        var written = try transaction(1)
+        written.label = .init(cluster: "shop", env: "dev", forgottenUntil: 3)
+        #expect(try open().write(written) == .synced)
+        let stamp = try bytes(of: "last-write")
+        written.time = 4
+        #expect(try open().write(written) == .synced)
+        try stamp.write(to: folder.url.appending(path: "last-write"))
+        #expect(try !isLost)
+    }
+
+    @Test(arguments: [false, true])
+    func `an earlier copy is a loss, whatever its time`(isRestoredBetween: Bool) throws {
+        try run(writingAt: 7, 8, 9)
+        let earlier = try bytes(of: "registry.db")
+        if isRestoredBetween {
+            let backup = try TemporaryFolder()
+            try Backup.write(try transaction(1), to: backup.path(of: "backup.db"))
+            _ = try Backup.restore(backup.path(of: "backup.db"), into: folder.path)
+        }
+        try run(writingAt: 6)
+        #expect(try !isLost)
+        try earlier.write(to: URL(filePath: file))
+        #expect(try isLost)
+    }
+
+    @Test(arguments: [false, true])
+    func `the time that 2.0 writes into the stamp is no loss`(hasNumber: Bool) throws {
+        try run(writingAt: 5)
+        var stamp = try bytes(of: "last-write")
+        #expect(stamp.prefix(8) == Data(count: 8), "2.0 takes these bytes for a time")
+        stamp.replaceSubrange(0..<8, with: Data(repeating: 0x7F, count: 8))
+        if !hasNumber { try Database(writing: file).run("DROP TABLE last_number") }
+        try stamp.prefix(hasNumber ? 16 : 8).write(to: folder.url.appending(path: "last-write"))
+        #expect(try !isLost)
+    }
+
     /// Leaves the folder as a node does that is killed after a write.
     private func leaveLog() throws {
         let live = try TemporaryFolder()
