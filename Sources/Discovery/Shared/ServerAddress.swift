@@ -79,6 +79,14 @@ package struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
     /// Whether only this machine reaches the address.
     package var isLoopback: Bool { host == "localhost" || IPAddress(host)?.isLoopback == true }
 
+    /// Whether a call of this address arrives at a listener of this machine, as far as the
+    /// addresses tell.
+    package func leads(to listener: ServerAddress) -> Bool {
+        let numeric = host == "localhost" ? "127.0.0.1" : host
+        return port == listener.port
+            && (numeric == listener.host || isLoopback && listener.isWildcard)
+    }
+
     /// The form that `init(url:)` reads. Numeric IPv6 addresses get their brackets back.
     package var description: String {
         let name = host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]" : host

@@ -90,13 +90,7 @@ final class StateFolder: Sendable {
     }
 
     private var names: [String] {
-        guard let folder = unsafe opendir(path) else { return [] }
-        defer { unsafe closedir(folder) }
-        var names: [String] = []
-        while let entry = unsafe readdir(folder), let start = unsafe entry.pointer(to: \.d_name.0) {
-            names.append(unsafe String(cString: start))
-        }
-        return names
+        do { return try Folder(path: path).names(countMax: .max) } catch { return [] }
     }
 
     private func read(_ name: String) -> ([UInt8], WallTime)? {

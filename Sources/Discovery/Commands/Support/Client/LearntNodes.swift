@@ -50,13 +50,3 @@ struct LearntNodes: Sendable {
             && own.map(node.leads) != true
     }
 }
-
-extension ServerAddress {
-    /// Whether a call of this address arrives at a listener of this machine, as far as the
-    /// addresses tell.
-    func leads(to listener: ServerAddress) -> Bool {
-        let numeric = host == "localhost" ? "127.0.0.1" : host
-        return port == listener.port
-            && (numeric == listener.host || isLoopback && listener.isWildcard)
-    }
-}

@@ -1,13 +1,14 @@
-internal import DiscoveryShared
 import Glibc
 
 /// Lists the files of a folder. Callable from any thread.
-struct Folder: Sendable {
-    let path: String
+package struct Folder: Sendable {
+    package let path: String
+
+    package init(path: String) { self.path = path }
 
     /// The sorted names in the folder, without hidden ones. Throws if there are more than
     /// `countMax`.
-    func names(countMax: Int) throws(TextFileError) -> [String] {
+    package func names(countMax: Int) throws(TextFileError) -> [String] {
         guard let stream = unsafe opendir(path) else { throw .lastOfSystem }
         defer { _ = unsafe closedir(stream) }
         var names: [String] = []
@@ -29,5 +30,7 @@ struct Folder: Sendable {
         }
     }
 
-    func path(of name: String) -> String { path.hasSuffix("/") ? path + name : "\(path)/\(name)" }
+    package func path(of name: String) -> String {
+        path.hasSuffix("/") ? path + name : "\(path)/\(name)"
+    }
 }
