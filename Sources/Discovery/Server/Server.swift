@@ -1,7 +1,6 @@
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
 internal import DiscoveryShared
-internal import DiscoveryStore
 internal import DiscoveryWire
 
 /// Carries out the commands `serve` and `check-config`.
@@ -25,16 +24,10 @@ package enum Server {
         report(loaded, to: logger)
         let store = loaded.configuration.store
         if let problem = store.makeDefaultFolder() { logger.error("\(problem)") }
-        do {
-            try Daemon(loaded: loaded, file: file, logger: logger, log: log) {
-                () throws(ConfigurationProblems) in
-                try load(file, flags, protocols)
-            }.run()
-        } catch let error as StoreInUse where store.origin == .stateHome {
-            // The folder is named by the address, so its lock is met before the port.
-            let advice = "A second node needs other addresses: see --listen and --admin"
-            throw ConfigurationProblems(all: [.refused("\(error). \(advice)")])
-        }
+        try Daemon(loaded: loaded, file: file, logger: logger, log: log) {
+            () throws(ConfigurationProblems) in
+            try load(file, flags, protocols)
+        }.run()
     }
 
     /// The settings in effect as lines of TOML, followed by comments about unwise and ignored ones.

@@ -27,6 +27,6 @@ package struct StoreInUse: Error, CustomStringConvertible {
 
     package var description: String {
         "the folder \(folder) is in use by process \(process): end that process, or give this node "
-            + "a store.folder of its own"
+            + "a folder of its own with --store or store.folder"
     }
 }

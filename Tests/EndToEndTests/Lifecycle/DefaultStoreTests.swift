@@ -23,6 +23,15 @@ extension SideBySideTests {
                 launcher: ["/usr/bin/env"] + variables)
         }
 
+        /// The log of a node that does not start.
+        private func refusal(listen: String? = nil) throws -> String {
+            let words = ["serve", "--listen", listen ?? port.address, "--admin", ""]
+            let child = try ChildProcess(
+                "/usr/bin/env", [variable, ChildProcess.discovery()] + words + NodeProcess.identity)
+            #expect(child.waitForEnd(within: 10) == .exited(1))
+            return child.errors.text
+        }
+
         @Test func `a restart keeps the records`() throws {
             let node = try start([variable])
             #expect(node.child.errors.text.contains("store in \(store)\n"))
@@ -35,14 +44,13 @@ extension SideBySideTests {
             #expect(parent[.posixPermissions] as? Int == 0o700)
         }
 
-        @Test func `a second node on the address is told why it cannot start`() throws {
-            let node = try start([variable])
-            let words = ["serve", "--listen", port.address, "--admin", ""] + NodeProcess.identity
-            let second = try ChildProcess(
-                "/usr/bin/env", [variable, ChildProcess.discovery()] + words)
-            #expect(second.waitForEnd(within: 10) == .exited(1))
-            #expect(second.errors.text.contains("in use by process \(node.child.id)"))
-            #expect(second.errors.text.contains("see --listen"))
+        /// As on two machines that share a home.
+        @Test func `a node whose folder is locked is told of --store`() throws {
+            try FileManager.default.createDirectory(
+                atPath: store, withIntermediateDirectories: true)
+            let other = try NodeProcess(flags: ["--store", store])
+            let log = try refusal()
+            #expect(log.contains("in use by process \(other.child.id)") && log.contains("--store"))
         }
 
         @Test(arguments: [true, false])

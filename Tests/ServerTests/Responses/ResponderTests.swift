@@ -135,7 +135,7 @@ import Testing
                 settings: NodeSettings(), id: NodeID(1), seed: 1, now: now,
                 makeAttachment: { [memory] in BodyCache(rowCount: $0, in: memory) }),
             log: NodeLog(logger: silentLogger), memory: memory,
-            store: try StoreWriter(settings: StoreSettings(), logger: silentLogger),
+            store: StoreWriter(settings: StoreSettings(), logger: silentLogger),
             onOpening: { _ in })
         func run(_ make: (inout Batch) throws -> Operation) rethrows {
             var turn = Turn(loop: 0, loopCount: 1)

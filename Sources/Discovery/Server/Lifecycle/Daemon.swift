@@ -51,11 +51,12 @@ struct Daemon {
             "this build is not optimised: use it neither for benchmarks nor in production")
         #endif
         let services = try NodeServices(loaded, logger: logger)
-        try services.store.checkName(configuration.clusterName)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
         let opening = Opening()
         let context = makeContext(services, reloader: reloader, onOpening: opening.begin)
         let group = try startLoops(services, context)
+        // The ports are bound by now, so a start on a taken port leaves no folder behind.
+        try services.store.open(clusterName: configuration.clusterName)
         allowProbes(ownPorts: group.ports, context)
         services.watchFiles()
         opening.prepare { cause, isFirst in

@@ -27,8 +27,7 @@ struct NodeServices: Sendable {
             settings: configuration.scheduler, env: configuration.identity.env, logger: logger
         )
         .map(FileWatcher.init)
-        store = try StoreWriter(
-            settings: configuration.store, logger: logger)
+        store = StoreWriter(settings: configuration.store, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
         let admission = try PeerGuard.read(configuration.admission)

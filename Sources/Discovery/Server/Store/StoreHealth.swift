@@ -12,16 +12,19 @@ final class StoreHealth: Sendable {
     private let lacksSpace = Atomic(false)
     private let hasMarker = Atomic(false)
     private let hasRefused = Atomic(false)
-    let write = HangWatch()
+    let work: HangWatch
 
     private static let freeBytesMin = 1_048_576.0
 
-    init(folder: String, logger: Logger) { (self.folder, self.logger) = (folder, logger) }
+    init(folder: String, logger: Logger, hangSeconds: Int) {
+        (self.folder, self.logger) = (folder, logger)
+        work = HangWatch(seconds: hangSeconds)
+    }
 
     var failuresTotal: UInt64 { failures.load(ordering: .relaxed) }
     var isWorking: Bool { !hasFailed.load(ordering: .relaxed) }
 
-    var isHung: Bool { write.isHung }
+    var isHung: Bool { work.isHung }
     var isDiskFull: Bool { lacksSpace.load(ordering: .relaxed) }
     var hasRefusedFile: Bool { hasRefused.load(ordering: .relaxed) }
 
@@ -47,17 +50,17 @@ final class StoreHealth: Sendable {
 
     func succeeded() { hasFailed.store(false, ordering: .relaxed) }
 
-    func failed(_ error: StoreError) {
-        note(.problem(error.description))
+    func failed(_ error: any Error) {
+        note(.problem("\(error)"))
         hasFailed.store(true, ordering: .relaxed)
     }
 
-    func cannotStart(_ error: StoreError) {
+    func cannotStart(because reason: String) {
         failures.add(1, ordering: .relaxed)
         hasFailed.store(true, ordering: .relaxed)
         logger.error(
             "the store cannot be used: this node starts without its records, and keeps trying",
-            metadata: ["folder": "\(folder)", "reason": "\(error)"])
+            metadata: ["folder": "\(folder)", "reason": "\(reason)"])
     }
 
     func note(_ note: Store.Note) {

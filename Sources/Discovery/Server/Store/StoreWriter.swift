@@ -6,10 +6,11 @@ internal import Dispatch
 internal import Synchronization
 
 /// Hands a node its store, and writes the node's transactions one after the other, on a queue of
-/// its own.
+/// its own. Only that queue touches the store, and nobody waits for it while the disk hangs.
 final class StoreWriter: Sendable {
     /// After a failure the way begins anew, because the verdict may be another by the next attempt.
     private enum Stage: Equatable {
+        case unopened
         case unread
         /// The node has been told of the store, and may be asking its seeds.
         case found
@@ -19,21 +20,24 @@ final class StoreWriter: Sendable {
     }
 
     private struct State {
-        /// Nil without a folder, and after `close`.
+        /// Nil until the store is opened, and after `close`.
         var store: Store?
-        var stage = Stage.unread
-        /// Whether the node has been told to start.
-        var hasStarted = false
+        var stage = Stage.unopened
         /// The transaction that is still to be written.
         var pending: Transaction?
     }
 
     /// Whether there is a store.
     let isOpen: Bool
-    private let state: Mutex<State>
+    private let state = Mutex(State())
     private let health: StoreHealth
     private let queue = DispatchQueue(label: "discovery.store")
     private let tell = CallbackSlot<@Sendable (Input) -> Void>()
+    /// Whether the node has been told to start. Locked while the node is told anything.
+    private let hasStarted = Mutex(false)
+    /// Whether the start waits for the node's verdict, and not for the disk.
+    private let isJudging = Atomic(false)
+    private let isLoaded = Atomic(false)
     private let isStopping = Atomic(false)
 
     /// A full disk is tried again this often.
@@ -47,21 +51,17 @@ final class StoreWriter: Sendable {
 
     private static let partsWaitingMax = 4
     private static let closingTime = DispatchTimeInterval.seconds(8)
+    private static let hangCheckPause = DispatchTimeInterval.milliseconds(250)
 
-    /// Throws only if another process uses the folder.
-    init(settings: StoreSettings, logger: Logger) throws(StoreInUse) {
-        let health = StoreHealth(folder: settings.folder, logger: logger)
-        self.health = health
+    init(settings: StoreSettings, logger: Logger, hangSeconds: Int = HangWatch.usualSeconds) {
+        health = StoreHealth(folder: settings.folder, logger: logger, hangSeconds: hangSeconds)
         isOpen = !settings.folder.isEmpty
-        let store =
-            isOpen ? try Store(folder: settings.folder) { health.note($0) } : nil
-        state = Mutex(State(store: store))
     }
 
     var failuresTotal: UInt64 { health.failuresTotal }
     /// Whether the last attempt to read or write has succeeded.
     var isWorking: Bool { health.isWorking }
-    /// Whether a write has been waiting for the disk for a long time.
+    /// Whether the store has been waiting for the disk for a long time.
     var isHung: Bool { health.isHung }
     var isDiskFull: Bool { health.isDiskFull }
 
@@ -70,13 +70,34 @@ final class StoreWriter: Sendable {
 
     var hasRefusedFile: Bool { health.hasRefusedFile }
 
-    /// Whether the node may lack records that its store holds or has held. Waits for a write.
-    var mayWithholdRecords: Bool {
-        isLost || state.withLock { $0.store != nil && $0.stage != .loaded }
+    /// Whether the node may lack records that its store holds or has held.
+    var mayWithholdRecords: Bool { isOpen && !isLoaded.load(ordering: .acquiring) || isLost }
+
+    /// Throws if another process uses the folder, or if the store is of another cluster. `start`
+    /// reports a store that cannot be read, and a disk that hangs.
+    func open(clusterName: String) throws {
+        guard isOpen else { return }
+        let outcome = Mutex(Result<Void, any Error>.success(()))
+        performUnlessHung { [self] in
+            let result = Result {
+                try openIfNeeded()
+                try checkName(clusterName)
+            }
+            outcome.withLock { $0 = result }
+        }
+        try outcome.withLock { $0 }.get()
     }
 
-    /// Throws if the store is of another cluster. `start` reports a store that cannot be read.
-    func checkName(_ name: String) throws(ForeignStore) {
+    private func openIfNeeded() throws {
+        guard state.withLock({ $0.stage == .unopened }) else { return }
+        try state.withLock { [health] in
+            $0.store = try Store(folder: health.folder) { health.note($0) }
+            $0.stage = .unread
+        }
+        health.inspectFolder()
+    }
+
+    private func checkName(_ name: String) throws(ForeignStore) {
         let head = state.withLock { state -> Transaction? in
             do { return try state.store?.head() } catch { return nil }
         }
@@ -92,23 +113,24 @@ final class StoreWriter: Sendable {
     func start(tell: @escaping @Sendable (Input) -> Void) {
         guard isOpen else { return tell(.started) }
         self.tell.function = tell
-        health.inspectFolder()
         repeatEvery(milliseconds: 5_000, "disk") { [weak self] in
             self?.health.inspectFolder()
-            self?.queue.async { [weak self] in self?.lookForMarker() }
+            self?.perform { [weak self] in self?.lookForMarker() }
         }
-        queue.async { [self] in startNode() }
+        perform { [self] in startNode() }
+        startNodeIfHung()
     }
 
     func follow(_ verdict: StoreVerdict) {
-        queue.async { [self] in
+        isJudging.store(false, ordering: .relaxed)
+        perform { [self] in
             state.withLock { $0.stage = .judged(verdict) }
-            if state.withLock({ $0.hasStarted }) { attempt() } else { startNode() }
+            if hasStarted.withLock({ $0 }) { attempt() } else { startNode() }
         }
     }
 
     func write(_ transaction: Transaction) {
-        queue.async { [self] in
+        perform { [self] in
             state.withLock { $0.pending = transaction }
             attempt()
         }
@@ -117,7 +139,7 @@ final class StoreWriter: Sendable {
     /// Tries a failed transaction once more, and waits for that. No later one is retried.
     func hurry() {
         isStopping.store(true, ordering: .relaxed)
-        if !isWorking { queue.sync { attempt() } }
+        if !isWorking { performUnlessHung { [self] in attempt() } }
     }
 
     /// Waits until the node has heard of the transaction under way, unless the disk hangs. Leaves
@@ -131,6 +153,22 @@ final class StoreWriter: Sendable {
         _ = closed.wait(timeout: .now() + StoreWriter.closingTime)
     }
 
+    private func perform(_ job: @escaping @Sendable () -> Void) {
+        queue.async { [health] in
+            health.work.begin()
+            job()
+            health.work.end()
+        }
+    }
+
+    /// Waits for the job. If the disk hangs, returns instead, and the job is done later.
+    private func performUnlessHung(_ job: @escaping @Sendable () -> Void) {
+        let done = DispatchSemaphore(value: 0)
+        perform(job)
+        queue.async { done.signal() }
+        while !isHung, done.wait(timeout: .now() + StoreWriter.hangCheckPause) == .timedOut {}
+    }
+
     private func lookForMarker() { if health.lookForMarker() { say(.storeLost(health.isLost)) } }
 
     private func startNode() {
@@ -138,17 +176,35 @@ final class StoreWriter: Sendable {
         do {
             guard try advance(inParts: true) else { return }
         } catch {
-            health.cannotStart(error)
+            health.cannotStart(because: "\(error)")
             say(.storeFailed)
         }
-        state.withLock { $0.hasStarted = true }
         lookForMarker()
-        say(.started)
+        hasStarted.withLock { if !exchange(&$0, with: true) { tell.function?(.started) } }
+    }
+
+    /// Watches the start. The job that hangs goes on when the disk returns, and the running node
+    /// then gets its store as after any other failure.
+    private func startNodeIfHung() {
+        let isOver = hasStarted.withLock { hasStarted in
+            if hasStarted || isStopping.load(ordering: .relaxed) { return true }
+            guard isHung, !isJudging.load(ordering: .relaxed) else { return false }
+            health.cannotStart(because: "its disk has not responded for \(health.work.seconds) s")
+            tell.function?(.storeFailed)
+            tell.function?(.started)
+            hasStarted = true
+            return true
+        }
+        if isOver { return }
+        DispatchQueue.global().asyncAfter(deadline: .now() + StoreWriter.hangCheckPause) { [self] in
+            startNodeIfHung()
+        }
     }
 
     /// Returns whether the store is loaded. If not, `follow` comes next. Only the first attempt is
     /// `inParts`, so that the parts of failed attempts do not add up.
-    private func advance(inParts: Bool) throws(StoreError) -> Bool {
+    private func advance(inParts: Bool) throws -> Bool {
+        try openIfNeeded()
         let input = try state.withLock { state throws(StoreError) -> Input? in
             guard let store = state.store, state.stage != .loaded, state.stage != .found else {
                 return nil
@@ -169,7 +225,9 @@ final class StoreWriter: Sendable {
         // The node asks for all tombstones if it knows of a loss when it gets the last part.
         if input != nil { lookForMarker() }
         if let input { say(input) }
-        return state.withLock { $0.stage == .loaded }
+        guard state.withLock({ $0.stage == .loaded }) else { return false }
+        isLoaded.store(true, ordering: .releasing)
+        return true
     }
 
     /// The node merges one part while the next ones are read. Returns the last part.
@@ -181,6 +239,8 @@ final class StoreWriter: Sendable {
             room.wait()
             merging.async { [self] in
                 say(.restored(part))
+                // A large store takes long, but does not hang.
+                health.work.begin()
                 room.signal()
             }
         }
@@ -188,10 +248,8 @@ final class StoreWriter: Sendable {
     }
 
     private func attempt() {
-        health.write.begin()
-        defer { health.write.end() }
-        do throws(StoreError) {
-            guard state.withLock({ $0.hasStarted }), try advance(inParts: false) else { return }
+        do {
+            guard hasStarted.withLock({ $0 }), try advance(inParts: false) else { return }
             let (mayMark, rowCount) = state.withLock {
                 ($0.pending?.startsOver == true, $0.pending?.rows.count ?? 0)
             }
@@ -214,11 +272,18 @@ final class StoreWriter: Sendable {
             health.failed(error)
             say(.storeFailed)
             if isStopping.load(ordering: .relaxed) { return }
-            queue.asyncAfter(deadline: .now() + StoreWriter.retryPause) { [self] in attempt() }
+            queue.asyncAfter(deadline: .now() + StoreWriter.retryPause) { [self] in
+                perform { [self] in attempt() }
+            }
         }
     }
 
-    private func say(_ input: Input) { tell.function?(input) }
+    private func say(_ input: Input) {
+        hasStarted.withLock { _ in
+            if case .storeFound = input { isJudging.store(true, ordering: .relaxed) }
+            tell.function?(input)
+        }
+    }
 }
 
 extension StoreVerdict {
