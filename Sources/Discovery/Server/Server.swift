@@ -22,8 +22,6 @@ package enum Server {
         defer { log.flush(milliseconds: 1_000) }
         let logger = Logger(settings: settings) { log.append($0) }
         report(loaded, to: logger)
-        let store = loaded.configuration.store
-        if let problem = store.makeDefaultFolder() { logger.error("\(problem)") }
         try Daemon(loaded: loaded, file: file, logger: logger, log: log) {
             () throws(ConfigurationProblems) in
             try load(file, flags, protocols)
@@ -45,7 +43,6 @@ package enum Server {
         try loaded.configuration.checkListeners(in: file)
         warnings += try checkCertificate(loaded.configuration)
         warnings += FilePermissions.warnings(about: loaded.configuration)
-        if let warning = loaded.configuration.store.warning { warnings.append(warning) }
         return loaded.effective.map(\.description)
             + (try checkSchedules(
                 loaded.configuration.scheduler, env: loaded.configuration.identity.env))

@@ -5,9 +5,9 @@ package enum StateHome {
     /// What `path` reads.
     package static let variables = ["STATE_DIRECTORY", "XDG_STATE_HOME", "HOME"]
 
-    /// Nil without a home. A relative path counts as unset, because the state must not depend on
-    /// where the process is started.
-    package static func path(_ value: (_ variable: String) -> String?) -> String? {
+    /// A relative path counts as unset, because the state must not depend on where the process is
+    /// started. Without any of the variables, the home is the account's.
+    package static func path(_ value: (_ variable: String) -> String?) -> String {
         // systemd joins several folders by colons.
         let candidates: [String?] = [
             value("STATE_DIRECTORY").map { String($0.prefix { $0 != ":" }) },
@@ -15,7 +15,36 @@ package enum StateHome {
             value("HOME").flatMap { $0.isEmpty ? nil : "\($0)/.local/state/discovery" },
         ]
         return candidates.compactMap(\.self).first { $0.hasPrefix("/") }
+            ?? "\(accountHome ?? "")/.local/state/discovery"
     }
+
+    /// Nil for a user without an account or a home. As for `login`, the root folder then stands in.
+    private static var accountHome: String? {
+        var (account, found) = unsafe (passwd(), UnsafeMutablePointer<passwd>?.none)
+        var texts = [CChar](repeating: 0, count: 1 << 16)
+        return unsafe texts.withUnsafeMutableBufferPointer { texts in
+            guard let start = texts.baseAddress,
+                unsafe getpwuid_r(geteuid(), &account, start, texts.count, &found) == 0,
+                unsafe found != nil
+            else { return nil }
+            let home = unsafe String(cString: account.pw_dir)
+            return home.hasPrefix("/") && home != "/" ? home : nil
+        }
+    }
+
+    /// The folders in `home` that a process on this port has had under any address. Their names
+    /// are like `PREFIXHOST_PORT`.
+    package static func folders(in home: String, prefix: String, port: UInt16) -> [String] {
+        let home = Folder(path: home)
+        do {
+            return try home.names(countMax: .max)
+                .filter { $0.hasPrefix(prefix) && $0.hasSuffix("_\(port)") }.map(home.path(of:))
+        } catch {
+            return []
+        }
+    }
+
+    package static func has(_ folder: String) -> Bool { unsafe access(folder, F_OK) == 0 }
 
     /// Makes what is missing of an absolute path, for this user alone. Throws unless the folder
     /// can be written then.

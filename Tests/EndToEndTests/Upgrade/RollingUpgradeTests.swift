@@ -236,6 +236,24 @@ let released = ProcessInfo.processInfo.environment["DISCOVERY_RELEASED"]
         #expect(service.requests.allSatisfy { $0.hasPrefix("PRI * HTTP/2.0") })
     }
 
+    @Test func `each release opens the default folder that the other one has left`() throws {
+        let port = try ReservedPort()
+        let runs = [
+            (released, "127.0.0.1"), (nil, "0.0.0.0"), (released, "0.0.0.0"), (nil, "127.0.0.1"),
+        ]
+        for (index, (program, host)) in runs.enumerated() {
+            let node = try NodeProcess(
+                "[store]\n",
+                flags: ["--listen", "\(host):\(port.number)", "--advertise", port.address],
+                program: program, launcher: ["/usr/bin/env", "STATE_DIRECTORY=\(folder.path)"])
+            #expect(try node.hostnames() == Array(living.prefix(index)))
+            #expect(try !node.get("/discovery/status").text.contains("store_lost"))
+            #expect(try node.register(living[index]).code == 0)
+            try node.waitUntilSaved()
+            #expect(node.stop(SIGKILL) != .none)
+        }
+    }
+
     /// Without peers, only the store can bring anything back.
     @Test func `a single node goes there and back, and keeps what both releases took`() throws {
         let group = try startGroup(["sh001"], more: NodeProcess.foreignProtocols)

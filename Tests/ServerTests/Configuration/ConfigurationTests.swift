@@ -67,7 +67,10 @@ import Testing
             environment: ConfigurationEnvironment([:]), machine: Samples.machine)
         let text = first.effective.map(\.description).joined(separator: "\n")
         let second = try Samples.load(text)
-        #expect(second.configuration == first.configuration)
+        // The default folder is printed, and so becomes a given one.
+        var expected = first.configuration
+        expected.store.defaultFolder = nil
+        #expect(second.configuration == expected)
         #expect(second.effective == first.effective)
         let printed = Set(first.effective.map(\.key))
         #expect(Set(first.knownKeys).subtracting(printed) == ["zones"])

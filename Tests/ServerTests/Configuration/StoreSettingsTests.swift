@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 
 @testable import DiscoveryServer
@@ -15,7 +16,7 @@ import Testing
     }
 
     private func name(_ env: String, _ address: String) throws -> String {
-        StoreSettings.name(env: env, listen: try #require(ServerAddress(address)))
+        DefaultFolder.name(env: env, listen: try #require(ServerAddress(address)))
     }
 
     @Test(arguments: [
@@ -31,7 +32,6 @@ import Testing
             let (store, shown) = try load(line, variables)
             #expect(store.folder == "\(home)/\(Self.name)")
             #expect(shown == "\"\(store.folder)\"")
-            #expect(store.warning == nil)
         }
     }
 
@@ -47,10 +47,20 @@ import Testing
         #expect(store.folder == "./none")
     }
 
-    @Test func `a node without a home has a store that fails`() throws {
+    @Test func `without a variable, the home is the account's`() throws {
+        let home = FileManager.default.homeDirectory(forUser: NSUserName())?.path ?? ""
         let (store, _) = try load("", [:])
-        #expect(store.folder == "~/.local/state/discovery/\(Self.name)")
-        #expect(store.makeDefaultFolder()?.contains("HOME is not set") == true)
+        #expect(store.folder.hasPrefix(home))
+        #expect(store.folder.hasSuffix("/.local/state/discovery/\(Self.name)"))
+    }
+
+    @Test(arguments: [
+        ("", true), (#"nodes = ["127.0.0.1:7171", "localhost:7171"]"#, true),
+        (#"nodes = ["127.0.0.1:7171", "127.0.0.2:7171"]"#, false),
+        (#"zones.other = ["10.0.0.1:7171"]"#, false),
+    ])
+    func `a node is alone if it is its only seed`(line: String, isAlone: Bool) throws {
+        #expect(try load(line).store.defaultFolder?.isAlone == isAlone)
     }
 
     /// The node listens on `::` only while the machine has the announced address.

@@ -17,7 +17,8 @@ final class ChildProcess {
     private(set) var ending = Ending.none
 
     /// `program` with `arguments` behind its name and nothing in its environment but `environment`,
-    /// and what a sanitizer was told. `input`: path of what it reads.
+    /// what a sanitizer was told, and a home in which nothing can be made. Without `HOME`, the
+    /// program would write into the account's home. `input`: path of what it reads.
     init(
         _ program: String, _ arguments: [String], environment: [String: String] = [:],
         input: String = "/dev/null"
@@ -30,7 +31,8 @@ final class ChildProcess {
         }
         output = OutputReader(outputEnd)
         errors = OutputReader(errorsEnd)
-        let variables = environment.merging(Self.sanitizerOptions) { mine, _ in mine }
+        var variables = environment.merging(Self.sanitizerOptions) { mine, _ in mine }
+        variables["HOME"] = variables["HOME"] ?? "/dev/null"
         id = try spawn(
             program, arguments, environment: variables.map { "\($0)=\($1)" },
             input: input, output: outputStart, errors: errorsStart, group: Self.group.get())

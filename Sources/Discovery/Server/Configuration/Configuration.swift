@@ -163,7 +163,7 @@ extension Configuration {
     }
 
     private init(
-        reading reader: inout SettingReader, file: String?, stateHome: String?, machine: Machine,
+        reading reader: inout SettingReader, file: String?, stateHome: String, machine: Machine,
         protocols: [any RegistryProtocol.Type]
     ) {
         identity = NodeIdentity(reading: &reader, machine: machine)
@@ -225,7 +225,10 @@ extension Configuration {
         readNodeMeta(&reader)
         scheduler = SchedulerSettings(reading: &reader, file: file)
         store = StoreSettings(
-            reading: &reader, home: stateHome, env: identity.env, listen: configuredListen)
+            reading: &reader, home: stateHome, env: identity.env, listen: configuredListen,
+            isAlone: (nodes + zones.flatMap(\.nodes)).allSatisfy { [advertise] in
+                $0 == advertise || $0.leads(to: configuredListen)
+            })
         auditFile = reader.path("audit.file")
         log = LogSettings(reading: &reader)
         node.region = identity.region

@@ -26,7 +26,7 @@ struct ConfigurationEnvironment: Sendable, Equatable {
         self.variables = variables.filter { Self.names.contains($0.key) }
     }
 
-    var stateHome: String? { StateHome.path { variables[$0] } }
+    var stateHome: String { StateHome.path { variables[$0] } }
 
     var hasNodes: Bool { !variables[Self.nodesVariable, default: ""].isEmpty }
 

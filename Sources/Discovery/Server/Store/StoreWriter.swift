@@ -29,6 +29,8 @@ final class StoreWriter: Sendable {
 
     /// Whether there is a store.
     let isOpen: Bool
+    private let defaultFolder: DefaultFolder?
+    private let logger: Logger
     private let state = Mutex(State())
     private let health: StoreHealth
     private let queue = DispatchQueue(label: "discovery.store")
@@ -55,6 +57,7 @@ final class StoreWriter: Sendable {
 
     init(settings: StoreSettings, logger: Logger, hangSeconds: Int = HangWatch.usualSeconds) {
         health = StoreHealth(folder: settings.folder, logger: logger, hangSeconds: hangSeconds)
+        (defaultFolder, self.logger) = (settings.defaultFolder, logger)
         isOpen = !settings.folder.isEmpty
     }
 
@@ -73,7 +76,7 @@ final class StoreWriter: Sendable {
     /// Whether the node may lack records that its store holds or has held.
     var mayWithholdRecords: Bool { isOpen && !isLoaded.load(ordering: .acquiring) || isLost }
 
-    /// Throws if another process uses the folder, or if the store is of another cluster. `start`
+    /// Throws if the node cannot have its folder, or if the store is of another cluster. `start`
     /// reports a store that cannot be read, and a disk that hangs.
     func open(clusterName: String) throws {
         guard isOpen else { return }
@@ -90,6 +93,7 @@ final class StoreWriter: Sendable {
 
     private func openIfNeeded() throws {
         guard state.withLock({ $0.stage == .unopened }) else { return }
+        try defaultFolder?.prepare(logger: logger)
         try state.withLock { [health] in
             $0.store = try Store(folder: health.folder) { health.note($0) }
             $0.stage = .unread

@@ -88,14 +88,13 @@ struct ForwardCommand: ClientCommand {
         // Port 0 would give all such processes one folder.
         if given == "none" || given == nil && place.port == 0 { return nil }
         let home = StateHome.path { Environment[$0] }
-        let path = given ?? home.map { "\($0)/forward-\(place.host)_\(place.port)" }
+        let path = given ?? "\(home)/forward-\(place.host)_\(place.port)"
         do throws(TextFileError) {
-            guard let path else { throw .system("HOME is not set") }
             if given == nil { try StateHome.make(path) }
             return try StateFolder(path, servers: nodes.map { "\($0)" })
         } catch {
             CommandOutput.note(
-                "warning: the state folder\(path.map { " \($0)" } ?? "") cannot be used: \(error); "
+                "warning: the state folder \(path) cannot be used: \(error); "
                     + "in an outage, writes without a lease fail, so give a folder with --state")
             return nil
         }
