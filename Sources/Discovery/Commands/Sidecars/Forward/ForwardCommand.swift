@@ -89,6 +89,12 @@ struct ForwardCommand: ClientCommand {
         if given == "none" || given == nil && place.port == 0 { return nil }
         let home = StateHome.path { Environment[$0] }
         let path = given ?? "\(home)/forward-\(place.host)_\(place.port)"
+        if given == nil, !StateHome.has(path) {
+            let others = StateHome.folders(in: home, prefix: "forward-", port: place.port)
+            if let former = StateFolder.takeOver(oneOf: others, as: path, nodes: nodes) {
+                CommandOutput.note("the state folder \(former) is taken over as \(path)")
+            }
+        }
         do throws(TextFileError) {
             if given == nil { try StateHome.make(path) }
             return try StateFolder(path, servers: nodes.map { "\($0)" })

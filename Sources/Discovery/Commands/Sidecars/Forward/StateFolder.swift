@@ -39,6 +39,35 @@ final class StateFolder: Sendable {
 
     func waitUntilSaved() { queue.sync {} }
 
+    // MARK: Taking over
+
+    /// Renames the first unused folder whose files name one of the nodes or their cluster, and
+    /// returns its former path. The nodes are asked only if the addresses do not decide.
+    static func takeOver(oneOf paths: [String], as own: String, nodes: [ServerAddress]) -> String? {
+        let servers = nodes.map { "\($0)" }
+        let unused = paths.compactMap { path -> (folder: StateFolder, homes: [ClusterHome])? in
+            let folder: StateFolder
+            do { folder = try StateFolder(path, servers: servers) } catch { return nil }
+            return (folder, folder.names.compactMap { folder.file($0)?.home })
+        }
+        func first(at home: ClusterHome) -> StateFolder? {
+            unused.first { $0.homes.contains(where: home.admits) }?.folder
+        }
+        var found = first(at: ClusterHome(cluster: nil, servers: servers))
+        if found == nil, unused.contains(where: { $0.homes.contains { $0.cluster != nil } }) {
+            do {
+                let cluster = try RegistryConnection(nodes).askForCluster()
+                found = first(at: ClusterHome(cluster: cluster, servers: servers))
+            } catch {
+                return nil
+            }
+        }
+        guard let found, unsafe rename(found.path, own) == 0 else { return nil }
+        return withExtendedLifetime(found) { found.path }
+    }
+
+    private func file(_ name: String) -> StateFile? { read(name).flatMap { StateFile($0.0) } }
+
     // MARK: Loading
 
     /// `token`: the mark of the token of `forward`.

@@ -189,6 +189,13 @@ final class RegistryConnection: Sendable {
         }
     }
 
+    /// The cluster of the first given node that responds.
+    func askForCluster() -> ClusterIdentity? {
+        sideBySide(nodes, threadsMax: nodes.count) { [self] in listNodes(at: $0, sendsToken: false)
+        }
+        .done.compactMap { $0.1?.0.cluster }.first
+    }
+
     /// A learnt address may have passed to a stranger, who must get neither a write nor the token.
     private func ofCluster(_ addresses: [ServerAddress]) -> [ServerAddress] {
         sideBySide(addresses, threadsMax: addresses.count) { [self] node in
