@@ -134,7 +134,7 @@ struct RepairTests {
         let cluster = TestCluster()
         let nodes = Self.seeds.map { cluster.start($0, seeds: Self.seeds) }
         for host in ["h1", "h2"] { _ = nodes[0].register(host) }
-        cluster.wait(5 * TimeSpan.second)
+        cluster.wait(40 * TimeSpan.second)
         let told = nodes[0].latest()
         cluster.kill("d1")
         _ = nodes[1].cancel("h2")

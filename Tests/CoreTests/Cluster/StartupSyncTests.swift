@@ -220,11 +220,11 @@ struct StartupSyncTests {
     }
 
     /// By then every living instance has renewed somewhere.
-    @Test func `a node that learned from nobody knows everything after one lease`() {
+    @Test func `a node that learned from nobody knows everything after 35 s`() {
         let start = Start(["d2"])
         start.answer("d2", .failed("refused"))
         #expect(isComplete(start.node) == false)
-        start.wait(start.node.node.settings.lease - 1)
+        start.wait(35 * TimeSpan.second - 1)
         #expect(isComplete(start.node) == false)
         start.wait(1)
         #expect(isComplete(start.node) == true)
@@ -237,13 +237,13 @@ struct StartupSyncTests {
     }
 
     /// Defect: it told a starting node that what it held from before the stop was everything.
-    @Test func `a node that was stopped does not know everything for one lease`() {
+    @Test func `a node that was stopped does not know everything for 35 s`() {
         let start = Start(["d2"])
         start.answer("d2", .answered(.same(isComplete: true)))
         start.node.announce("d1")
         start.node.now.monotonic += 10 * TimeSpan.minute
         start.node.tick()
-        start.wait(start.node.node.settings.lease - 1)
+        start.wait(35 * TimeSpan.second - 1)
         #expect(isComplete(start.node) == false)
         start.wait(1)
         #expect(isComplete(start.node) == true)

@@ -46,7 +46,9 @@ import Testing
             case "deregistration": node.cancelling("db")
             default: node.registering("db")
             }
-        #expect(isStored(second, at: node) == nil && node.saves.last?.rows.count == 1)
+        // A lease leaves the tombstone of the permanent instance.
+        let rows = kind == "lease" ? 2 : 1
+        #expect(isStored(second, at: node) == nil && node.saves.last?.rows.count == rows)
         sync(node)
         #expect(isStored(second, at: node) == true)
     }

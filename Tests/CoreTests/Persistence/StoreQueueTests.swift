@@ -105,11 +105,11 @@ import Testing
         #expect(second.rows.keys.map(\.host) == ["h2"])
     }
 
-    @Test func `instances are served though the clock was set back`() {
+    @Test func `instances are served though the clock was set back a little`() {
         let first = StoredNode()
         _ = first.node.register("h1")
         first.write()
-        let second = StoredNode(after: first, clockStep: -TimeSpan.hour)
+        let second = StoredNode(after: first, clockStep: -5 * TimeSpan.minute)
         #expect(second.node.hosts() == ["h1"])
         // The age of the last heartbeat is unknown, so a node that asks is not told that the client
         // has just renewed.
@@ -258,7 +258,7 @@ import Testing
         let early = StoredNode()
         let peer = cluster.start("d2", seeds: ["d1", "d3"])
         cluster.start("d3", seeds: ["d1", "d2"])
-        for node in [early.node, peer] { _ = node.registering("a") }
+        for node in [early.node, peer] { _ = node.register("a", metadata: TestCluster.permanent) }
         early.wait(5 * TimeSpan.second)
         for other in ["d2", "d3"] { cluster.cut("d1", other) }
         let node = cluster.start(

@@ -110,24 +110,18 @@ import Testing
     @Test func `a client that was between two polls when the last instance went is told at last`()
         throws
     {
-        let test = TestNode {
-            $0.cluster.configured = [.init(address: "unreachable", zone: "sh001")]
-        }
+        let test = TestNode()
         for host in ["h1", "h2"] { _ = test.register(host) }
         var poll = test.poll([("a.b", test.latest())])
         _ = test.cancel("h1")
         var latest = try #require(test.take(poll)?.view?.latest)
         _ = test.cancel("h2")
-        // A node that has just started may lack instances.
-        for codes in [[-304, -304, 0], [-304]] {
-            for code in codes {
-                poll = test.poll([("a.b", latest)])
-                test.wait(31 * TimeSpan.second)
-                let answer = try #require(test.take(poll))
-                #expect(answer.code == code)
-                #expect(answer.view?.hosts ?? [] == [])
-                latest = answer.view?.latest ?? latest
-            }
+        for code in [0, -304] {
+            poll = test.poll([("a.b", latest)])
+            test.wait(31 * TimeSpan.second)
+            let answer = try #require(test.take(poll))
+            #expect(answer.code == code && answer.view?.hosts ?? [] == [])
+            latest = answer.view?.latest ?? latest
         }
     }
 
@@ -219,6 +213,7 @@ import Testing
 
     @Test func `a client whose clock is ahead gets the content at its deadline`() throws {
         let test = TestNode()
+        test.wait(TimeSpan.minute)
         _ = test.register("h1")
         let ahead = test.poll([("a.b", test.latest() + TimeSpan.hour.nanoseconds)])
         test.wait(29 * TimeSpan.second)

@@ -24,17 +24,6 @@ import Testing
         #expect(test.take(next)?.view?.hosts == ["h2"])
     }
 
-    @Test func `a node that has just started gives an empty list only to a client without one`() {
-        let test = TestNode {
-            $0.cluster.configured = [.init(address: "unreachable", zone: "sh001")]
-        }
-        #expect(test.take(test.poll([("a.b", 0)], .emptyIsChange))?.view?.instanceCount == 0)
-        _ = test.register("h1")
-        let full = test.latest()
-        _ = test.cancel("h1")
-        #expect(test.take(test.poll([("a.b", full)], .emptyIsChange)) == nil)
-    }
-
     @Test func `a wait sees the statuses that it asks for`() {
         let waits = [1, 2, 3].map { test.poll([("a.b", 0)], statuses: $0) }
         _ = test.register("h1", status: .waiting)

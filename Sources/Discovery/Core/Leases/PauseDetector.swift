@@ -65,6 +65,12 @@ struct PauseDetector {
     @inline(__always)
     func isJustOver(at now: Instant) -> Bool { last.map { now < $0.end + Self.aftermath } ?? false }
 
+    /// Whether the node may still lack what its peers have taken during the pause.
+    func mayBeBehind(at now: Instant) -> Bool {
+        last.map { now < $0.end + max(Self.aftermath, min($0.length, Readiness.refillTime)) }
+            == true
+    }
+
     /// How long the input may have waited for the end of a pause.
     func age(of input: Input, at now: Instant) -> TimeSpan {
         guard let last, isJustOver(at: now) else { return .zero }

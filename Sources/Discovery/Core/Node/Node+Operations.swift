@@ -66,7 +66,7 @@ extension Node {
         case .changes(let changes): return .changes(take(changes, in: &step))
         case .compare(let digest, let rules, let groups):
             let isComplete =
-                !watches.readiness.isRefilling && !pauses.isJustOver(at: step.now)
+                !watches.readiness.isRefilling && !pauses.mayBeBehind(at: step.now)
                 && !restoration.isStoreLost
             return records.compare(
                 with: digest, rules: rules, groups: groups, isComplete: isComplete)
