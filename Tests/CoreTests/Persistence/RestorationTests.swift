@@ -108,6 +108,14 @@ import Testing
         #expect(first.hosts() == ["unsent"] && second.hosts() == ["unsent"])
     }
 
+    @Test func `the end of a permanence removes no instance that an update has given its lease`() {
+        let first = start("d1", cluster.store(days: 0, [cluster.instance("db")]))
+        let permanent = cluster.instance("db").record?.version ?? 0
+        _ = first.edit("db", addrs: ["http://1.1.1.1:80"], metadata: [])
+        _ = first.hear([Record(key: key("db"), version: permanent.next, kind: .cancelled)])
+        #expect(first.hosts() == ["db"])
+    }
+
     @Test func `the store notes that a peer has responded`() {
         let first = start("d1", nil)
         func hasKnownPeer() -> Bool? {

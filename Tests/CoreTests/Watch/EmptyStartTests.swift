@@ -78,6 +78,14 @@ import Testing
         #expect(node.take(next)?.view?.hosts == [])
     }
 
+    @Test func `a withheld empty list follows when the refilling ends`() {
+        test.wait(20 * second)
+        _ = test.register("h1", status: .waiting)
+        let poll = test.poll([("a.b", earlier)], foreign)
+        test.wait(15_100 * TimeSpan.millisecond)
+        #expect(test.take(poll)?.view?.hosts == [])
+    }
+
     @Test func `a list from the future is earlier, because the clock is behind`() {
         _ = test.register("h1")
         let poll = test.poll([("a.b", (test.now.wall + TimeSpan.day).nanoseconds | 1)])

@@ -128,8 +128,6 @@ import Testing
     /// Defect: as long as another application kept changing, the client kept dead instances.
     @Test func `an empty list is told with the news of another application`() throws {
         let test = TestNode()
-        // A node that has just started may lack instances.
-        test.wait(91 * TimeSpan.second)
         for app in ["gone", "busy"] { _ = test.register("h1", app: app) }
         let times = ["gone", "busy"].map { test.latest($0) }
         _ = test.cancel("h1", app: "gone")

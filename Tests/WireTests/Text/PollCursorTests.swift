@@ -16,7 +16,7 @@ import Testing
         #expect(latest("a", after: 100) == 5)
         #expect(latest("b", after: 100) == 0)
         cursor.answered(by: "b", now: start + .seconds(100))
-        #expect(latest("b", after: 129) == 0)
-        #expect(latest("b", after: 131) == 1)
+        #expect(latest("b", after: 134) == 0)
+        #expect(latest("b", after: 136) == 1)
     }
 }

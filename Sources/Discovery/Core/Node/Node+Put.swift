@@ -84,7 +84,8 @@ extension Node {
         let hasNewChecks = before.checksToRun != declared.checksToRun
         if hasNewChecks || !openPorts.holds(slot) { checks.unwatchPort(of: slot, in: &step) }
         let ages = hasNewChecks ? leases.heartbeats.checkAges(of: slot, at: step.now) : []
-        if before.lifetime == .permanent, declared.lifetime != .permanent {
+        let endsPermanence = before.lifetime == .permanent && declared.lifetime != .permanent
+        if endsPermanence {
             noteEndOfPermanence(of: old.key, until: record.version.advanced(by: -1), at: step.now)
         }
         if hasNewLease {
@@ -101,7 +102,8 @@ extension Node {
         checks.update(slot, old.key, declared, state, isNewProcess: isNewProcess, in: &step)
         carryOutCheckActions(in: &step)
         registry.indexIDs(of: slot, from: old.content, to: spec.content, at: step.wall)
-        registry.setAmendment(state.amendment, of: slot)
+        // As an update, the write would lose against the tombstone of the permanent instance.
+        registry.setAmendment(endsPermanence ? nil : state.amendment, of: slot)
         registry.setActionVersions(state.actionVersions, of: slot)
         commit(.write(record, state, spec, servingSince: start), to: slot, in: &step)
         if isNewProcess { noteRegistration(of: slot, in: step) }

@@ -169,6 +169,8 @@ extension AppKey {
     /// The app in which the nodes register themselves.
     static let nodesAppID = Array("infra.discovery".utf8)
 
+    package var isOfNodes: Bool { Self.namesNodes(packed.span) }
+
     /// Whether a packed key of an app or an instance names `nodesAppID`, in whatever env.
     static func namesNodes(_ key: Span<UInt8>) -> Bool {
         nodesAppID.holdsSame(as: key.extracting(PackedKey.field(1, of: key).range))

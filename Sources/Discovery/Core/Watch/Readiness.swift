@@ -87,7 +87,7 @@ struct Readiness {
     }
 
     func list(of app: AppKey, isEmpty: Bool = false) -> List {
-        if AppKey.namesNodes(app.packed.span) { return .nodes }
+        if app.isOfNodes { return .nodes }
         return shortApps.contains(app) ? .short(isEmpty: isEmpty) : .other
     }
 

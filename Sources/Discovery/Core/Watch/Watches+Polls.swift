@@ -57,7 +57,8 @@ extension Watches {
             step.journal.statistics.answeredAtOnce += 1
             return .apps([], missing: polledApps.map { MissingApp($0.key(in: registry)) })
         }
-        let arrival = Occasion.arrival(emptyIsChange: wait.options.contains(.emptyIsChange))
+        let emptyIsChange = wait.options.contains(.emptyIsChange)
+        let arrival = Occasion.arrival(emptyIsChange: emptyIsChange)
         let isDue = polledApps.contains {
             !$0.isHeldBack && response(to: $0, waiter, on: arrival, registry, at: now).isDue
         }
@@ -66,7 +67,7 @@ extension Watches {
             return outcome(of: polledApps, waiter, on: arrival, &registry, at: now)
         }
         if isStopping { return .stopping }
-        park(waiter, polledApps, &registry, at: now)
+        park(waiter, polledApps, emptyIsChange: emptyIsChange, &registry, at: now)
         return nil
     }
 
@@ -98,7 +99,8 @@ extension Watches {
     }
 
     private mutating func park(
-        _ waiter: Waiter, _ polledApps: [PolledApp], _ registry: inout Registry, at now: Instant
+        _ waiter: Waiter, _ polledApps: [PolledApp], emptyIsChange: Bool,
+        _ registry: inout Registry, at now: Instant
     ) {
         var waiter = waiter
         var subscriptions: [Subscription] = []
@@ -116,14 +118,16 @@ extension Watches {
             // The change that is held back counts as one that comes later.
             let isPending =
                 (polled.isHeldBack || withholding(of: polled, registry, at: now) != nil)
-                && count > 0 && LatestTimestamp.isNews(latest, to: polled.latest)
+                && (count > 0 || emptyIsChange && !polled.isHeldBack)
+                && LatestTimestamp.isNews(latest, to: polled.latest)
             if isPending, polled.isHeldBack { throttle.startTimer(of: app) }
             subscriptions.append(
                 Subscription(
                     topic: app, latest: polled.latest,
                     latestHere: isPending ? polled.latest : latest,
-                    base: polled.base, hadInstances: count > 0, isNodesApp: polled.isNodesApp,
-                    reader: polled.reader, restarts: registry.apps[Int(app)].restarts))
+                    base: polled.base, hadInstances: count > 0 || isPending,
+                    isNodesApp: polled.isNodesApp, reader: polled.reader,
+                    restarts: registry.apps[Int(app)].restarts))
             if polled.takesDeltas { keepDeltaLog(of: app, &registry, at: now) }
         }
         polls.park(waiter, subscriptions, at: now)

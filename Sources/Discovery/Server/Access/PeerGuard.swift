@@ -113,12 +113,14 @@ struct PeerGuard: Sendable {
     // MARK: Calls
 
     /// Whether to call a peer at these IP addresses that is no seed. The responses of a peer are
-    /// merged, so a node calls none that it would refuse. A token cannot be told from an address.
-    func mayCall(_ hosts: [String]) -> Bool {
-        if hasToken { return true }
-        return hosts.compactMap(IPAddress.init).contains {
-            admitsSeeds ? isSeedOrLoopback($0) : isAllowed($0)
+    /// merged, so a node calls none that it refuses. An address alone shows nothing, because the
+    /// peer may call from another address, or with a token.
+    func mayCall(_ hosts: [String], refused: @autoclosure () -> Set<String>) -> Bool {
+        let addresses = hosts.compactMap(IPAddress.init)
+        if hasToken || addresses.contains(where: admitsSeeds ? isSeedOrLoopback : isAllowed) {
+            return true
         }
+        return !refused().compactMap(IPAddress.init).contains(where: addresses.contains)
     }
 
     /// Remembers the cluster token that a node's request shows.

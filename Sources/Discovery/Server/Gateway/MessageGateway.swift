@@ -110,7 +110,7 @@ final class MessageGateway {
             let found = try authorizer.lookUp(
                 .app(apps), for: caller, Self.policy, in: context.queue)
             // The port is open during the sync at the start, when an app may be there in part.
-            guard found.isComplete else { return .refused }
+            guard found.isComplete || found.app?.isOfNodes == true else { return .refused }
             guard let app = found.app else {
                 // An app that has lost its last instance still has consumers.
                 let names = batch.store(apps: apps.map { (key: $0, latest: 0) })

@@ -20,6 +20,7 @@ final class PeerCaller {
     private let limits: WireLimits
     private var translator: Translator
     private let names: PeerNames
+    private let refused: RefusedSenders
     /// The node's settings with the seeds as configured, and the seeds that the node was given.
     private var settings: NodeSettings
     private var seeds: Seeds
@@ -45,7 +46,7 @@ final class PeerCaller {
         (self.loop, tls, shared, loss) = (loop, services.tls, services.shared, services.loss)
         limits = configuration.wire.limits
         translator = Translator(configuration.bilibiliNodes, seed: node.rawValue)
-        names = PeerNames(loop: loop)
+        (names, refused) = (PeerNames(loop: loop), services.audit.refusedSenders)
         (settings, advertise) = (configuration.node, configuration.advertise)
         let isSeed = configuration.nodes.contains(advertise) && !advertise.isLoopback
         seedAddress = isSeed ? advertise.host : nil
@@ -140,8 +141,9 @@ final class PeerCaller {
     /// `hosts`: the IP addresses of a name. The request's time-out begins here.
     private func send(_ request: PeerRequest, to address: ServerAddress, hosts: [String]) {
         let isSeed = seeds.nodes.contains { $0.address == request.address }
-        guard isSeed || peers.mayCall(hosts + [address.host]) else {
-            let reason = "this node does not admit it, and so does not call it"
+        guard isSeed || peers.mayCall(hosts + [address.host], refused: refused.recent(at: now))
+        else {
+            let reason = "this node refuses it, and so does not call it"
             return answered(request.id, PeerAnswer(outcome: .noAnswer(reason)))
         }
         let question = PeerReplyReader.Question(request.content)

@@ -72,7 +72,7 @@ struct Diagnosis {
         let cause: String
         if report.isStopping {
             cause = "is about to stop"
-        } else if report.isJoining || node.isTransferring {
+        } else if report.isJoining || node.isTransferring && report.withholding == nil {
             cause = "has not finished copying the registry"
         } else if let withheld = report.withholding {
             let names = withheld.apps.filter(node.isReadable).map {

@@ -53,7 +53,8 @@ package struct PollCursor: Sendable {
 
     /// Older than any timestamp, but not 0: nodes take 0 for "knows nothing".
     private static let older: Int64 = 1
-    private static let renewalInterval = Duration.seconds(30)
+    /// One period of heartbeats and a margin, for which a node also refills after its start.
+    private static let renewalInterval = Duration.seconds(35)
 
     /// To be called after every answer. If another node gave the timestamps, they are forgotten.
     package mutating func answered(by node: String, now: ContinuousClock.Instant) {

@@ -85,9 +85,22 @@ struct AppFollower {
             // A node that has just restarted empty has not taken the known instances out.
             let mayLack =
                 cursor.latest(of: app.name, at: "\(response.node)", hasList: true, now: .now) == 0
-            guard response.code == -404, app.data == nil || !mayLack else { continue }
+            guard response.code == -404, app.data == nil || !mayLack && !mayRefill(registry)
+            else { continue }
             apps[index].data = API.App()
             cursor.forget(app.name)
+        }
+    }
+
+    /// Behind a proxy, the restart of a node can go unnoticed. A bilibili node has no such route.
+    private func mayRefill(_ registry: RegistryConnection) -> Bool {
+        do throws(CommandFailure) {
+            guard let response = try registry.askIfServed(.status), response.code == 0 else {
+                return false
+            }
+            return try response.data(API.Status.self).isFilling
+        } catch {
+            return true
         }
     }
 

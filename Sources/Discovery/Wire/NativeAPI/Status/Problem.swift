@@ -5,7 +5,7 @@ package import DiscoveryCore
 package struct Problem: Equatable, Sendable {
     /// `make docs` writes docs/reference/problems.md from the comments of the cases and `ending`.
     package enum Kind: String, CaseIterable, Sendable {
-        /// The node is still copying the registry, refuses reads after its start, or is stopping.
+        /// The node is still copying the registry, withholds lists after its start, or stops.
         /// - Severity: warning
         /// - Forbids a restart: yes
         /// - Remedy: Wait.
