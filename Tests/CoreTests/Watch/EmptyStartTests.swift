@@ -86,14 +86,6 @@ import Testing
         #expect(test.take(poll)?.view?.hosts == [])
     }
 
-    @Test func `a list from the future is earlier, because the clock is behind`() {
-        _ = test.register("h1")
-        let poll = test.poll([("a.b", (test.now.wall + TimeSpan.day).nanoseconds | 1)])
-        _ = test.register("h2")
-        test.wait(30 * second)
-        #expect(test.take(poll)?.code == -304)
-    }
-
     @Test func `a timestamp that names no instance is no earlier list`() {
         let empty = earlier & ~0xF_FFFF | LatestTimestamp().value(for: 0)
         _ = test.register("h1")

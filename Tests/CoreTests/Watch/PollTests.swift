@@ -211,7 +211,6 @@ import Testing
 
     @Test func `a client whose clock is ahead gets the content at its deadline`() throws {
         let test = TestNode()
-        test.wait(TimeSpan.minute)
         _ = test.register("h1")
         let ahead = test.poll([("a.b", test.latest() + TimeSpan.hour.nanoseconds)])
         test.wait(29 * TimeSpan.second)

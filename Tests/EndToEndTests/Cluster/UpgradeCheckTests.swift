@@ -55,13 +55,13 @@ extension SideBySideTests {
                 rights: "[others]\nread = [\"prod/*\"]\n", more: "enableprotect = \(isProtected)")
             let text = try check(guarded.node).text
             #expect(text.contains("there is only one node") && !text.contains("does not answer"))
-            #expect(text.contains("refuses reads") == isProtected, "\(text)")
+            #expect(text.contains("enableprotect") == isProtected, "\(text)")
         }
 
         /// Defect: whoever went on with the next node had no node left that answered reads.
         @Test func `a node that refuses reads holds up the next restart`() throws {
             let young = try check(try NodeProcess("enableprotect = true\n"))
-            #expect(young.code == 1 && young.text.contains("refuses reads for now"))
+            #expect(young.code == 1 && young.text.contains("withholds all lists"))
         }
     }
 }

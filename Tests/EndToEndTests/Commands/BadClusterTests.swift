@@ -141,7 +141,7 @@ extension SideBySideTests {
                     try group[0].register("a", [("appid", "app\(number)"), failing]).code == 0)
             }
             #expect(try run("status", group[0], code: 1).contains(/and at least \d+ more/))
-            #expect(try run("upgrade-check", group[0], code: 1).contains("refuses reads"))
+            #expect(try run("upgrade-check", group[0], code: 1).contains("enableprotect"))
         }
 
         @Test func `an instance is unlisted`() throws {

@@ -34,9 +34,9 @@ extension Node {
     mutating func noteArrival(of key: InstanceKey, _ state: Record.State, in step: borrowing Step) {
         guard findsShortApps, !key.isOfNode else { return }
         watches.readiness.shortApps.noteInstance(of: key.app)
-        // During startup protection, every new instance counts as returning.
+        // A record says the same during startup protection, and if its clock was far ahead.
         if state.servingSince == .epoch, settings.startupProtection == .zero,
-            step.wall - state.upSince < Readiness.refillTime
+            (step.wall - state.upSince).magnitude < Readiness.refillTime
         {
             watches.readiness.shortApps.noteHeartbeat(of: key.app)
         }

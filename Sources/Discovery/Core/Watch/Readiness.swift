@@ -108,7 +108,7 @@ struct Readiness {
     // MARK: What a client shows
 
     /// `known`: the timestamp of the client's list. A client that has the `present` list loses
-    /// nothing by a later one. A list from the future shows that this machine's clock is behind.
+    /// nothing by a later one.
     @inline(__always)
     mutating func reader(with known: Int64, present: @autoclosure () -> Int64, at now: Moment)
         -> Query.Reader
@@ -117,10 +117,8 @@ struct Readiness {
         guard isRefilling, known > TimeSpan.day.nanoseconds, LatestTimestamp.hasContent(known),
             LatestTimestamp.differ(known, present())
         else { return .consumer }
-        let (start, soon) = (now.wall - (now.monotonic - began), now.wall + TimeSpan.minute)
-        return reader(
-            hasEarlierList: LatestTimestamp.isEarlier(known, than: start.nanoseconds)
-                || LatestTimestamp.isEarlier(soon.nanoseconds, than: known))
+        let start = now.wall - (now.monotonic - began)
+        return reader(hasEarlierList: LatestTimestamp.isEarlier(known, than: start.nanoseconds))
     }
 
     /// A client that asks for changes has a list.

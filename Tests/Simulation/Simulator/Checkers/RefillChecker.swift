@@ -69,8 +69,8 @@ final class RefillChecker: Checker {
             world.watchers[index].listTime < run.began - Self.slack,
             mustRefill(host, world), world.options.faults.isDisjoint(with: Self.wrongClocks)
         else { return false }
-        let own = world.look(at: Names.app(app), zone: zone, statuses: 3, on: host)
-        return own.map { LatestTimestamp.differ($0.latest, latest) } ?? true
+        let own = world.look(at: Names.app(app), zone: zone, statuses: 1, on: host)
+        return own.map(Names.signature) != world.watchers[index].signature
     }
 
     private func mustRefill(_ host: Host, _ world: World) -> Bool {

@@ -297,6 +297,7 @@ package struct Options: Sendable {
     package mutating func remove(_ kind: FaultKind) {
         guard faults.remove(kind) != nil else { return }
         if kind == .bilibiliNodes { bilibiliNodes = [] }
+        if kind == .kills { faults.subtract(FaultKind.ofCrashes) }
         removed.append(kind)
     }
 
