@@ -1,3 +1,4 @@
+package import DiscoveryCore
 internal import Glibc
 
 /// A store that no process has open.
@@ -11,6 +12,16 @@ package enum UnusedStore {
         if lock < 0 { return true }
         defer { close(lock) }
         return flock(lock, LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK
+    }
+
+    /// Nil if the store has none, or cannot be read.
+    package static func label(in folder: String) -> Transaction.Label? {
+        do {
+            let database = try Database(reading: StoreFolder.file(in: folder))
+            return try Tables(existingIn: database)?.head().stored?.label
+        } catch {
+            return nil
+        }
     }
 
     /// Renames the folder under its lock, so that no node starts in it meanwhile.

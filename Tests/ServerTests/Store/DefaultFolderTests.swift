@@ -21,7 +21,7 @@ import Testing
     private func prepare(isAlone: Bool = true, below: String = "") throws -> Set<String> {
         let listen = ServerAddress(host: "0.0.0.0", port: 7171)
         try DefaultFolder(home: home.path + below, env: "dev", listen: listen, isAlone: isAlone)
-            .prepare(logger: silentLogger)
+            .prepare(clusterName: "", logger: silentLogger)
         return Set(try FileManager.default.contentsOfDirectory(atPath: home.path))
     }
 
@@ -40,6 +40,15 @@ import Testing
         try store("dev@a_7171")
         if hasFolder { try store(Self.own) }
         #expect(try prepare(isAlone: hasFolder) == ["dev@a_7171", Self.own])
+    }
+
+    @Test(arguments: [("", false), ("", true), ("east", false)])
+    func `the store of a cluster's member is left alone`(name: String, hasKnownPeer: Bool) throws {
+        var last = Transaction(time: 5)
+        last.label = .init(cluster: name, env: "dev", forgottenUntil: .zero)
+        last.label?.hasKnownPeer = hasKnownPeer
+        #expect(try store("dev@a_7171").write(last) == .synced)
+        #expect(try prepare().contains("dev@a_7171") == (hasKnownPeer || name != ""))
     }
 
     @Test func `several unused folders are named, and stay as they are`() throws {

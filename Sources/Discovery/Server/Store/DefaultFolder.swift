@@ -34,8 +34,8 @@ struct DefaultFolder: Sendable, Equatable {
     /// folder are never made, because they may be a disk that is not mounted.
     ///
     /// Throws if the node must not start.
-    func prepare(logger: Logger) throws(ConfigurationProblems) {
-        if !StateHome.has(path) { try takeOver(logger: logger) }
+    func prepare(clusterName: String, logger: Logger) throws(ConfigurationProblems) {
+        if !StateHome.has(path) { try takeOver(clusterName, logger) }
         do {
             try StateHome.make(path)
         } catch {
@@ -46,20 +46,27 @@ struct DefaultFolder: Sendable, Equatable {
         }
     }
 
-    private func takeOver(logger: Logger) throws(ConfigurationProblems) {
+    private func takeOver(_ clusterName: String, _ logger: Logger) throws(ConfigurationProblems) {
         let unused = StateHome.folders(in: home, prefix: "\(Self.escaped(env))@", port: listen.port)
             .filter(UnusedStore.exists)
-        guard let former = unused.first else { return }
-        let list = unused.joined(separator: ", ")
-        // The records of a trial must not leak into a cluster.
-        guard isAlone else {
+        if unused.isEmpty { return }
+        // A trial must neither leak into a cluster, nor take the store of a stopped member.
+        let own = unused.filter { folder in
+            isAlone
+                && UnusedStore.label(in: folder).map {
+                    !$0.hasKnownPeer && $0.cluster == clusterName
+                }
+                    != false
+        }
+        guard let former = own.first else {
             return logger.warning(
                 """
-                this node has seeds, so it leaves the store of another address alone: to use that \
-                store, give its folder with --store
-                """, metadata: ["unused": "\(list)"])
+                this node leaves the store of another address alone, because the node or the store \
+                belongs to a cluster: to use that store, give its folder with --store
+                """, metadata: ["unused": "\(unused.joined(separator: ", "))"])
         }
-        guard unused.count == 1 else {
+        guard own.count == 1 else {
+            let list = own.joined(separator: ", ")
             throw refusal("several stores have this node's env and port (\(list))")
         }
         do {

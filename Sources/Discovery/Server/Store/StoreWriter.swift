@@ -23,6 +23,7 @@ final class StoreWriter: Sendable {
         /// Nil until the store is opened, and after `close`.
         var store: Store?
         var stage = Stage.unopened
+        var clusterName = ""
         /// The transaction that is still to be written.
         var pending: Transaction?
     }
@@ -80,6 +81,7 @@ final class StoreWriter: Sendable {
     /// reports a store that cannot be read, and a disk that hangs.
     func open(clusterName: String) throws {
         guard isOpen else { return }
+        state.withLock { $0.clusterName = clusterName }
         let outcome = Mutex(Result<Void, any Error>.success(()))
         performUnlessHung { [self] in
             let result = Result {
@@ -93,7 +95,7 @@ final class StoreWriter: Sendable {
 
     private func openIfNeeded() throws {
         guard state.withLock({ $0.stage == .unopened }) else { return }
-        try defaultFolder?.prepare(logger: logger)
+        try defaultFolder?.prepare(clusterName: state.withLock { $0.clusterName }, logger: logger)
         try state.withLock { [health] in
             $0.store = try Store(folder: health.folder) { health.note($0) }
             $0.stage = .unread
