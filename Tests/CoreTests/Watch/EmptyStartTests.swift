@@ -66,6 +66,9 @@ import Testing
     @Test func `a client gets changes once it has read the whole list here`() {
         #expect(code(.catalog(env: env), client: 1) == 0)
         #expect([1, 2].map { code(.changes(env: env), client: $0) } == [0, -500])
+        // Another program may look like the second client.
+        #expect(code(.catalog(env: env), client: 2) == 0)
+        #expect(code(.changes(env: env), client: 2) == -500)
     }
 
     @Test func `an earlier list of a vanished app is kept until the refilling ends`() {
@@ -119,16 +122,26 @@ import Testing
         #expect(polls.map { test.take($0)?.code } == [-404, -404, nil])
     }
 
-    @Test(arguments: [true, false])
-    func `only a peer that is not refilling ends the refilling`(_ isComplete: Bool) throws {
-        let node = TestNode { $0.cluster.configured = [.init(address: "d2", zone: "sh001")] }
+    @Test func `a list that the node has at its start is no earlier list`() {
+        _ = test.hear(["h1", "h2"].map { record($0, version: RecordVersion(earlier)) })
+        test.send { _, _ in .started }
+        let latest = test.latest()
+        _ = test.cancel("h1")
+        #expect(test.take(test.poll([("a.b", latest)]))?.view?.hosts == ["h2"])
+    }
+
+    @Test(arguments: [true, false], ["sh001", "sh002"])
+    func `only a peer of its zone that is not refilling ends the refilling`(
+        _ isComplete: Bool, zone: String
+    ) throws {
+        let node = TestNode { $0.cluster.configured = [.init(address: "d2", zone: zone)] }
         node.send { _, _ in .started }
         _ = node.renew("h1")
         let call = try #require(node.takeCalls().first)
         let reply = PeerReply(node: NodeID(2), outcome: .answered(.same(isComplete: isComplete)))
         node.send { _, _ in .peerReplied(call.id, reply) }
         _ = node.takeCalls(answeringChecksAs: NodeID(2))
-        #expect(node.fetch()?.code == (isComplete ? -404 : -500))
+        #expect(node.fetch()?.code == (isComplete && zone == "sh001" ? -404 : -500))
     }
 
     @Test func `the 35 s begin when the port opens`() {

@@ -78,6 +78,7 @@ struct Cluster {
     var peerCount: Int { peers.count }
 
     func address(of peer: PeerIndex) -> String { peers[peer.index].address }
+    func isInOwnZone(_ peer: PeerIndex) -> Bool { peers[peer.index].zone == zone }
     func isBilibili(_ peer: PeerIndex) -> Bool { peers[peer.index].isBilibili }
 
     /// One stranger among the seeds does not make this node the stranger.

@@ -66,9 +66,8 @@ struct PauseDetector {
     func isJustOver(at now: Instant) -> Bool { last.map { now < $0.end + Self.aftermath } ?? false }
 
     /// Whether the node may still lack what its peers have taken during the pause.
-    func mayBeBehind(at now: Instant) -> Bool {
-        last.map { now < $0.end + max(Self.aftermath, min($0.length, Readiness.refillTime)) }
-            == true
+    func mayBeBehind(at now: Instant, atMost limit: TimeSpan) -> Bool {
+        last.map { now < $0.end + max(Self.aftermath, min($0.length, limit)) } == true
     }
 
     /// How long the input may have waited for the end of a pause.

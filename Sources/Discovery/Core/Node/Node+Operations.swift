@@ -66,8 +66,8 @@ extension Node {
         case .changes(let changes): return .changes(take(changes, in: &step))
         case .compare(let digest, let rules, let groups):
             let isComplete =
-                !watches.readiness.isRefilling && !pauses.mayBeBehind(at: step.now)
-                && !restoration.isStoreLost
+                !watches.readiness.isRefilling && !restoration.isStoreLost
+                && !pauses.mayBeBehind(at: step.now, atMost: Readiness.refillTime)
             return records.compare(
                 with: digest, rules: rules, groups: groups, isComplete: isComplete)
         case .checkRequests(let checkRequests):

@@ -12,7 +12,7 @@ extension Node {
             continueRound(with: peer, in: &step)
         }
         if cluster.finishStartupSync(instances: registry.instanceCount, in: &step) {
-            watches.readiness.take(.portOpens(at: step.now), in: &step)
+            watches.open(&registry, in: &step)
             restoration.isWaiting = false
         }
         if watches.readiness.isRefilling {
@@ -81,7 +81,8 @@ extension Node {
         guard cluster.mayContinueRound(with: peer),
             cluster.continueRound(with: peer, records, in: &step)
         else { return }
-        watches.readiness.take(.filled, in: &step)
+        watches.readiness.take(
+            cluster.isInOwnZone(peer) ? .filled : .copiedFromOtherZone, in: &step)
         if cluster.hasCopiedHistory, cluster.hasHistory(peer) { restoration.isCaughtUp = true }
         leases.stability.noteCaughtUp(at: step.now)
     }

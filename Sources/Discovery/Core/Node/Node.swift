@@ -189,7 +189,7 @@ package struct Node {
             cluster.acknowledgeStored(stored, isEmpty: isEmpty, in: &step)
         case .started:
             cluster.start(canServe: watches.readiness.isFilled, at: step.now)
-            let latest = cluster.startupSync.deadline ?? step.now
+            let latest = step.now.addingSaturated(settings.cluster.joinTimeout)
             watches.readiness.take(.portOpens(at: latest), in: &step)
         case .announced(let address, let secure): announce(address, secure: secure, in: &step)
         case .stopping:

@@ -25,15 +25,18 @@ struct Readiness {
         case portOpens(at: Instant)
         /// A peer is sending the registry, and counts as stalled at this time. Nil: no peer is.
         case copying(until: Instant?)
-        /// A fresh and complete store, or a peer that is not refilling, has brought everything.
+        /// A fresh and complete store, or a peer of this zone that is not refilling, has brought
+        /// everything.
         case filled
+        /// Such a peer cannot know the providers that have had no node since their zone went down.
+        case copiedFromOtherZone
         case refusedBySeeds(Bool)
         case timePassed
     }
 
     /// One period of heartbeats, and a margin.
     static let refillTime = 35 * TimeSpan.second
-    private static let wholeReadersMax = 100_000
+    private static let clientsMax = 100_000
 
     private let began: Instant
     private let lease: TimeSpan
@@ -46,8 +49,9 @@ struct Readiness {
     private(set) var isFilled = false
     private var isRefusedBySeeds = false
     var shortApps = ShortApps()
-    /// The clients that have read all instances from this process. Never walked.
-    private var wholeReaders: Set<UInt64> = []
+    /// Whether a client has begun here by reading all instances, and not by asking for changes.
+    /// Several programs may look like one client, so the first request decides. Never walked.
+    private var hasReadWhole: [UInt64: Bool] = [:]
     /// Only for `report`.
     private var hasMetEarlierList = false
 
@@ -117,17 +121,22 @@ struct Readiness {
         guard isRefilling, known > TimeSpan.day.nanoseconds, LatestTimestamp.hasContent(known),
             LatestTimestamp.differ(known, present())
         else { return .consumer }
-        let start = now.wall - (now.monotonic - began)
-        return reader(hasEarlierList: LatestTimestamp.isEarlier(known, than: start.nanoseconds))
+        let isEarlier = LatestTimestamp.isEarlier(known, than: start(at: now).nanoseconds)
+        return reader(hasEarlierList: isEarlier)
     }
+
+    /// The clock may have been corrected since.
+    func start(at now: Moment) -> WallTime { now.wall - (now.monotonic - began) }
 
     /// A client that asks for changes has a list.
     mutating func reader(askingForChanges client: UInt64) -> Query.Reader {
-        reader(hasEarlierList: isRefilling && !wholeReaders.contains(client))
+        noteRead(by: client, isWhole: false)
+        return reader(hasEarlierList: isRefilling && hasReadWhole[client] != true)
     }
 
-    mutating func noteWholeRead(by client: UInt64) {
-        if isRefilling, wholeReaders.count < Self.wholeReadersMax { wholeReaders.insert(client) }
+    mutating func noteRead(by client: UInt64, isWhole: Bool) {
+        guard isRefilling, hasReadWhole.count < Self.clientsMax else { return }
+        hasReadWhole[client] = hasReadWhole[client] ?? isWhole
     }
 
     private mutating func reader(hasEarlierList: Bool) -> Query.Reader {
@@ -169,6 +178,7 @@ struct Readiness {
             guard isRefilling || hasBegunCopy else { return }
             (copyEnd, hasBegunCopy) = (end, hasBegunCopy || end != nil)
         case .filled: (refillEnd, protectionEnd, copyEnd, isFilled) = (nil, nil, nil, true)
+        case .copiedFromOtherZone: (protectionEnd, copyEnd, hasBegunCopy) = (nil, nil, false)
         case .refusedBySeeds(let isRefused): isRefusedBySeeds = isRefused
         case .timePassed:
             guard nextDue ?? .max <= step.now else { return }
@@ -177,6 +187,6 @@ struct Readiness {
             if protectionEnd ?? .max <= step.now { protectionEnd = nil }
         }
         if wasProtected, !isProtected { step.log(.startupProtectionEnded) }
-        if !isRefilling { (shortApps, wholeReaders, hasMetEarlierList) = (ShortApps(), [], false) }
+        if !isRefilling { (shortApps, hasReadWhole, hasMetEarlierList) = (ShortApps(), [:], false) }
     }
 }

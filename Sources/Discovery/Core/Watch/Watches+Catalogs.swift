@@ -12,7 +12,7 @@ extension Watches {
         let (index, now) = (catalogs.ensure(env), step.now)
         defer { catalogs.tidy(index) }
         guard let wait = query.wait else {
-            if let client = query.client { readiness.noteWholeRead(by: client) }
+            if let client = query.client { readiness.noteRead(by: client, isWhole: true) }
             return catalog(index, registry, at: now)
         }
         let latest = catalogs.latest(index)

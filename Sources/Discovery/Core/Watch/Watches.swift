@@ -93,6 +93,17 @@ struct Watches {
         forgetCatalogWaiter(id, in: &step)
     }
 
+    /// Called when the port opens. A refilling node dates its lists at its start, so that none
+    /// passes for a list from before.
+    mutating func open(_ registry: inout Registry, in step: inout Step) {
+        readiness.take(.portOpens(at: step.now), in: &step)
+        guard readiness.isRefilling else { return }
+        let start = RecordVersion(at: readiness.start(at: step.moment))
+        for app in 0..<registry.apps.count where registry.apps[app].instanceCount > 0 {
+            publish(AppIndex(UInt32(app)), version: start, &registry, at: step.now)
+        }
+    }
+
     /// Responds to all waiters, and holds none from now on.
     mutating func stop(_ registry: inout Registry, in step: inout Step) {
         isStopping = true

@@ -10,7 +10,7 @@ final class RefillChecker: Checker {
         let began: TimeSpan
         /// Whether its store was fresh and complete.
         var isRestored = false
-        /// Whether a peer has offered it a complete copy.
+        /// Whether a peer of its zone has offered it a complete copy.
         var mayHaveCopied = false
         var leftOut: Set<AppKey> = []
         /// The apps of which an unknown instance has sent a heartbeat here.
@@ -35,8 +35,10 @@ final class RefillChecker: Checker {
         switch observation {
         case .started(let host): runs[host.index] = Run(began: world.now)
         case .judged(let host, .load): noteStore(of: host, world)
-        case .replied(let host, _, let reply):
-            guard case .exchanged(let response) = reply.outcome else { break }
+        case .replied(let host, let call, let reply):
+            guard case .exchanged(let response) = reply.outcome,
+                world.host(at: call.address)?.zone == host.zone
+            else { break }
             if Self.isComplete(response) == true { runs[host.index]?.mayHaveCopied = true }
         case .wrote(let write) where write.kind == .cancel: removed.insert(write.key)
         case .noted(_, .evicted(let key, _, _)), .noted(_, .removed(let key)): removed.insert(key)

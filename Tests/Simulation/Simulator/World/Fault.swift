@@ -173,8 +173,6 @@ enum Fault {
     case loseStore(Int)
     /// The host is down.
     case alterStore(Int, Disk.Fate)
-    /// The name that is the host's seed gets the addresses of all hosts.
-    case publishSeeds(Int)
     /// A program with a lease takes the name of `LateStore.tool`.
     case replaceTool
     case pause(Int, isPaused: Bool)

@@ -37,7 +37,6 @@ enum LateStore {
             return (0..<last).map { (.zero, .start($0)) }
                 + [(20 * TimeSpan.second, .replaceTool), (late, .start(last))]
         }
-        return (0..<last).map { (late, .start($0)) }
-            + [(.zero, .start(last)), (late, .publishSeeds(last))]
+        return (0..<last).map { (late, .start($0)) } + [(.zero, .start(last))]
     }
 }

@@ -39,7 +39,6 @@ extension World {
         case .alterStore(let host, let fate):
             trace.add(now, hosts[host].name, "store", "is \(fate)")
             hosts[host].disk.suffer(fate)
-        case .publishSeeds(let host): publishSeeds(to: hosts[host])
         case .replaceTool:
             let content = Names.content(provider: 0, revision: 0)
             let registration = Registration(key: LateStore.tool, content: content, status: .up)

@@ -49,6 +49,7 @@ extension World {
         if hasChecks || hasPorts { batch.inputs.insert(.checksAllowed { _, _ in nil }, at: 0) }
         batch.inputs += firstInputs(of: host)
         step(host, batch)
+        if LateStore.hasSeedName(options), !isAlone { publishSeeds(to: hosts[hosts.count - 1]) }
     }
 
     /// In half of the worlds with few seeds, the first host does not even name itself.
@@ -58,7 +59,8 @@ extension World {
         return hosts.filter { $0.index == 0 || $0 === host }
     }
 
-    func publishSeeds(to host: Host) {
+    /// The name that is the host's seed gets the addresses of all hosts.
+    private func publishSeeds(to host: Host) {
         var batch = Batch()
         batch.inputs.append(.reconfigured(settings(host, hosts.map(\.asSeed))))
         step(host, batch)
