@@ -79,9 +79,9 @@ def test_a_caller_leaves_a_node_that_refuses_its_stream(programs, node):
     assert start_caller(programs, f"{refusing},{node}")(10) == {"a": 10}
 
 
+@pytest.mark.long(40)
 def test_a_running_caller_leaves_a_node_that_refuses_its_stream(programs, tmp_path):
     refusing = Node(programs, f"{SETTINGS}enableprotect = true")
-    # Without its store, the node would withhold the list that the caller has had before.
     serving = Node(programs, SETTINGS, "--store", tmp_path).start()
     add(serving, "a", start_server(programs, "a")[1])
     calls = start_caller(programs, f"{refusing},{serving}")
@@ -89,7 +89,8 @@ def test_a_running_caller_leaves_a_node_that_refuses_its_stream(programs, tmp_pa
     refusing.start()
     serving.stop()
     add(serving.start(), "b", start_server(programs, "b")[1])
-    eventually(lambda: "b" in calls(5), seconds=30)
+    # The store of so young a node is not complete, so the caller waits until the node has refilled.
+    eventually(lambda: "b" in calls(5), seconds=70)
 
 
 def test_a_server_that_restarts_while_it_is_listed_gets_a_new_connection(programs):

@@ -49,8 +49,9 @@ def test_a_eureka_that_becomes_a_node_is_not_copied(programs, eureka, node):
     mirror = Mirror(programs, "eureka", f"{proxy.url}/eureka", node)
     eventually(lambda: listed(node, "shop"))
     node.add_eureka(shop(app="MOVED", instanceId="moved-1"))
-    # A new node that has given no list refuses deltas.
-    assert node.send("GET", "/eureka/apps").status == 200
+    # A new node refuses deltas to a client that has not read its whole list.
+    as_mirror = {"User-Agent": "discovery-mirror"}
+    assert node.send("GET", "/eureka/apps", headers=as_mirror).status == 200
     proxy.target = node
     mirror.says("is a Discovery node")
     assert node.send("DELETE", "/eureka/apps/MOVED/moved-1").status == 200

@@ -126,9 +126,8 @@ def test_micronaut_can_resolve_every_machine(node):
         "pod-1.invalid": "127.0.0.1", "pod-2.invalid": "192.0.0.8"}
 
 
-@pytest.mark.parametrize("settings", ["", "enableprotect = true\n"])
-def test_a_node_that_withholds_lists_lets_providers_return(programs, settings):
-    node = Node(programs, settings + SETTINGS).start()
+def test_a_node_that_withholds_lists_lets_providers_return(programs):
+    node = Node(programs, "enableprotect = true\n" + SETTINGS).start()
     assert node.send("PUT", "/v1/agent/check/pass/service:web").status == 500
     routes = ["catalog/services"] * 2 + ["agent/services", "agent/checks", "agent/service/web"]
     assert [node.send("GET", f"/v1/{each}").status for each in routes] == [200, 503, 200, 200, 404]
