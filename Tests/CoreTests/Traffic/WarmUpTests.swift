@@ -165,7 +165,7 @@ struct WarmUpTests {
         node.now = Moment(wall: node.now.wall - TimeSpan.hour, monotonic: node.now.monotonic)
         _ = node.register("new")
         #expect(weights(of: "new") == [125, 250, 500, 1_000])
-        #expect(node.held("early")?.servingSince == .epoch)
+        #expect(node.held("early")?.servingSince == WallTime.epoch + TimeSpan.second)
     }
 
     @Test(arguments: [false, true])

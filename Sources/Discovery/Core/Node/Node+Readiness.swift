@@ -34,7 +34,7 @@ extension Node {
     mutating func noteArrival(of key: InstanceKey, _ state: Record.State, in step: borrowing Step) {
         guard findsShortApps, !key.isOfNode else { return }
         watches.readiness.shortApps.noteInstance(of: key.app)
-        // A record says the same during startup protection, and if its clock was far ahead.
+        // During startup protection, every new instance counts as returning.
         if state.servingSince == .epoch, settings.startupProtection == .zero,
             (step.wall - state.upSince).magnitude < Readiness.refillTime
         {

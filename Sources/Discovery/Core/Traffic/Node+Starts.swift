@@ -22,14 +22,14 @@ extension Node {
 
     @inline(__always)
     func statedStart(of state: Record.State, in step: borrowing Step) -> WallTime? {
-        state.servingSince.map { WarmUp.isAhead($0, of: step.wall) ? .epoch : $0 }
+        state.servingSince.map { WarmUp.isAhead($0, of: step.wall) ? WarmUp.longAgo : $0 }
     }
 
     /// Called when this node's clock has been set back.
     mutating func forgetStartsAhead(in step: inout Step) {
         for slot in registry.allSlots
         where WarmUp.isAhead(registry[slot].servingSince, of: step.wall) {
-            commit(.start(.epoch), to: slot, in: &step)
+            commit(.start(WarmUp.longAgo), to: slot, in: &step)
         }
         reviews.addAll()
     }

@@ -17,6 +17,9 @@ struct WarmUp: Equatable {
         (origin, self.since) = (WallTime(Int64(offset)), since)
     }
 
+    /// Not the epoch itself, which marks an instance that has returned to a refilling node.
+    static let longAgo = WallTime.epoch + TimeSpan.second
+
     /// A wrong clock has made this time. As a start it would begin a warm-up when it comes, and
     /// hide every restart until then. So such a time counts as long ago.
     static func isAhead(_ time: WallTime, of wall: WallTime) -> Bool {
@@ -24,7 +27,7 @@ struct WarmUp: Equatable {
     }
 
     func applies(toStart start: WallTime, at wall: WallTime) -> Bool {
-        start > (Self.isAhead(since, of: wall) ? .epoch : since)
+        start > (Self.isAhead(since, of: wall) ? Self.longAgo : since)
     }
 
     /// An instance's step, and whether a later tick changes it. A start that lies more than a
