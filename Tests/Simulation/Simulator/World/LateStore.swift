@@ -4,9 +4,9 @@ import DiscoveryCore
 /// an instance of its own, and the permanent instance `tool`.
 ///
 /// With an even seed, the stores are two hours old, and the last node is late. Before it returns, a
-/// program registers with a lease under the name of `tool`, and dies. With an odd seed, the stores
-/// are 40 days old, and the last node is early. Its only seed is a name, which gets the addresses
-/// of the other nodes when they start.
+/// program registers with a lease under the name of `tool`, and the other nodes lose that record
+/// in a restart. With an odd seed, the stores are 40 days old, and the last node is early. Its only
+/// seed is a name, which gets the addresses of the other nodes when they start.
 enum LateStore {
     static let tool = Names.instance(app: 93, zone: Host.zoneName(0), provider: 0)
 
@@ -34,7 +34,13 @@ enum LateStore {
             hostCount - 1, random.time(25 * TimeSpan.second...110 * TimeSpan.second)
         )
         guard hasSeedName(options) else {
-            return (0..<last).map { (.zero, .start($0)) }
+            let restarts = (0..<last).flatMap { host -> [(TimeSpan, Fault)] in
+                let time = 23 * TimeSpan.second
+                return [
+                    (time, .crash(host)), (time, .alterStore(host, .old)), (time, .start(host)),
+                ]
+            }
+            return (0..<last).map { (.zero, .start($0)) } + restarts
                 + [(20 * TimeSpan.second, .replaceTool), (late, .start(last))]
         }
         return (0..<last).map { (late, .start($0)) } + [(.zero, .start(last))]

@@ -176,7 +176,9 @@ package struct Options: Sendable {
         faults = faults.intersection([.drift, .duplication]).union([kind, .stores])
         (bilibiliNodes, ceiling, lease) = ([], TimeSpan.hour, 54 * TimeSpan.second)
         (providers, seconds) = (min(providers, 30), 120)
-        if kind == .lateStore, nodes == [1] { nodes = [2] }
+        guard kind == .lateStore else { return }
+        // Until the ceiling, a node remembers the records that its store has left out.
+        (ceiling, nodes) = (3 * lease, nodes == [1] ? [2] : nodes)
     }
 
     var instancesPerMachine: Int { faults.contains(.smallEnv) ? 1 + Int(seed % 3) : 1 }
