@@ -35,7 +35,7 @@ import Testing
         settings.folder = folder.path
         try StoreFile.create(folder.path(of: "registry.db"), Contents(stored: Transaction(time: 5)))
         let writer = StoreWriter(settings: settings, logger: silentLogger, hangSeconds: 1)
-        // Whoever opens a pipe to read it waits for a writer.
+        // The store hangs when it opens a pipe for reading, because the pipe has no writer.
         let stamp = folder.path(of: "last-write")
         if !hangsAtOnce { try writer.open(clusterName: "") }
         try #require(unsafe mkfifo(stamp, 0o600) == 0)

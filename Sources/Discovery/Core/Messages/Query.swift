@@ -79,7 +79,7 @@ package struct Query: Sendable {
         }
     }
 
-    /// Who asks, as far as that decides what a refilling node withholds; see `Readiness`.
+    /// The kind of client, which decides what a refilling node withholds; see `Readiness`.
     package enum Reader: UInt8, CaseIterable, Sendable {
         case consumer
         /// Core finds this case itself, from the timestamps in a query.
