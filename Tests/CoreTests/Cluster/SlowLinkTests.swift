@@ -112,6 +112,24 @@ struct SlowLinkTests {
         #expect(far.node.peerReports(at: far.now)[0].heartbeatLag > 10 * TimeSpan.second)
     }
 
+    @Test func `a batch that arrives after another call has failed shows that the link is slow`() {
+        var (delays, comparisons) = ([40 * TimeSpan.second], 0)
+        cluster.transit = { from, call in
+            guard from == "d1" else { return .zero }
+            if case .changes(let changes) = call.exchange {
+                let isPing = changes.records.isEmpty && changes.renewals.isEmpty
+                return isPing ? .zero : delays.popLast() ?? 600 * TimeSpan.second
+            }
+            comparisons += 1
+            return comparisons == 1 ? nil : .zero
+        }
+        register(0..<1)
+        cluster.wait(39 * TimeSpan.second)
+        #expect(!near.node.cluster.peers[0].link.makesProgress(at: near.now.monotonic))
+        cluster.wait(2 * TimeSpan.second)
+        #expect(near.node.cluster.peers[0].link.makesProgress(at: near.now.monotonic))
+    }
+
     @Test func `writes on their way make no comparison fetch all digests`() {
         slowDown(to: .zero)
         let start = cluster.replies.count

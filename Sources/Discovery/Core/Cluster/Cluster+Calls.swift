@@ -77,7 +77,10 @@ extension Cluster {
     mutating func receive(
         _ reply: PeerReply, to call: UInt64, _ registry: Registry, in step: inout Step
     ) -> Contact? {
-        guard let peer = peers.firstIndex(where: { $0.awaits(call) }) else { return nil }
+        guard let peer = peers.firstIndex(where: { $0.awaits(call) }) else {
+            if case .answered = reply.outcome { noteLateResponse(to: call, at: step.now) }
+            return nil
+        }
         var contact = Contact(peer: PeerIndex(index: peer))
         func giveUp(_ reason: String, as objection: Peer.Objection? = nil) {
             // Partly random, so that nodes that have lost the same peer do not all call it at once.

@@ -188,6 +188,15 @@ extension Cluster {
     mutating func requeueBatches(of peer: Int, _ registry: Registry, in step: inout Step) {
         for batch in exchange(&peers[peer].batches, with: []) {
             requeue(batch, of: peer, registry, in: &step)
+            let latest = peers[peer].abandonedCalls.suffix(2 * PeerLink.flightsMax)
+            peers[peer].abandonedCalls = latest + [batch.flight.call]
+        }
+    }
+
+    /// A response to an abandoned batch shows that the link to its zone is slow, and not cut.
+    mutating func noteLateResponse(to call: UInt64, at now: Instant) {
+        for peer in peers.indices where peers[peer].abandonedCalls.contains(call) {
+            if isDistant(peer) { peers[peer].link.noteWork(at: now) }
         }
     }
 

@@ -91,6 +91,8 @@ struct Peer {
     var resends = Resends()
     /// Changes that were sent to the peer and are not acknowledged yet.
     var batches: [InFlightBatch] = []
+    /// The calls of the latest batches that were queued again while they were under way.
+    var abandonedCalls: [UInt64] = []
     var sync: SyncRequest?
     /// The `DigestGroups` that have differed in the running comparison, and when to ask for them.
     var differing: (groups: UInt64, due: Instant)?

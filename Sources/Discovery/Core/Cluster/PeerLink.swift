@@ -124,9 +124,14 @@ struct PeerLink {
         roundTrip = roundTrip.map { min(sample, $0 + (sample - $0) / 8) } ?? sample
     }
 
+    /// Called when the link has carried more than a ping.
+    mutating func noteWork(at now: Instant) {
+        if isUnproven { steadiness = .onProbation(until: now + Self.probation) }
+    }
+
     /// Called when records, heartbeats or indirect checks of `size` bytes have crossed the link.
     mutating func noteDelivery(of size: Int, by flight: Flight, windowMax: Int, at now: Instant) {
-        if isUnproven { steadiness = .onProbation(until: now + Self.probation) }
+        noteWork(at: now)
         if size < Self.windowMin { noteRoundTrip(of: flight, at: now) }
         // Urgent records share the bandwidth with all that is under way, so that stays short.
         if now - flight.sent > TimeSpan.second + 3 * (roundTrip ?? .zero) {
