@@ -4,6 +4,8 @@ import DiscoveryCore
 enum Mishap {
     /// An operator changes the metadata of a dead or a living instance, and keeps its addresses.
     case edit(ofDead: Bool), update(ofDead: Bool)
+    /// Two operators edit a living instance at the same instant, at two nodes.
+    case tie
     /// A living provider closes its connection and its port, and goes on sending heartbeats.
     case closePort(for: TimeSpan)
     /// Another program opens the port of a dead provider.
@@ -18,6 +20,7 @@ enum Mishap {
         switch kind {
         case .edits:
             return isFirst ? .edit(ofDead: random.chance(600)) : .update(ofDead: random.chance(600))
+        case .ties: return .tie
         case .ports where isFirst:
             return .closePort(for: random.time(TimeSpan.second / 20...8 * TimeSpan.second))
         case .ports: return random.chance(500) ? .reopenPort : .dropPackets
@@ -29,6 +32,7 @@ enum Mishap {
     fileprivate func fits(_ provider: Provider) -> Bool {
         switch self {
         case .edit(let ofDead), .update(let ofDead): provider.state == (ofDead ? .dead : .alive)
+        case .tie: provider.state == .alive
         case .closePort: provider.profile.isByLease && provider.state == .alive
         case .reopenPort, .dropPackets: provider.profile.isByLease && provider.state == .dead
         case .lastHeartbeat:
@@ -47,6 +51,10 @@ extension World {
         switch mishap {
         case .edit: amend(providers[index].key, isEdit: true, at: host)
         case .update: amend(providers[index].key, isEdit: false, at: host)
+        case .tie:
+            amend(providers[index].key, isEdit: true, at: host)
+            let other = hosts[(host.index + 1) % hosts.count]
+            amend(providers[index].key, isEdit: true, at: other, mark: "b")
         case .closePort(let length):
             let end = min(now + length, options.seconds * TimeSpan.second)
             providers[index].process.closed = now..<max(now, end)
@@ -57,9 +65,9 @@ extension World {
         }
     }
 
-    private func amend(_ key: InstanceKey, isEdit: Bool, at host: Host) {
+    private func amend(_ key: InstanceKey, isEdit: Bool, at host: Host, mark: String = "") {
         let entry = InstanceContent.Entry(
-            key: Array("set".utf8), value: Array("\(now.nanoseconds)".utf8))
+            key: Array("set".utf8), value: Array("\(now.nanoseconds)\(mark)".utf8))
         guard host.isServing, let held = instance(key, on: host),
             let content = held.content.merging([entry], keepsOld: true)
         else { return }

@@ -111,6 +111,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case coldStarts = "cold-starts"
     /// The cluster returns from its stores, and one node at another time; see `LateStore`.
     case lateStore = "late-store"
+    /// Two nodes take an edit of one instance at the same instant, and give it the same version.
+    case ties
 
     /// These kinds make worlds of their own, which are beyond the conditions of the guarantees.
     static let ofStarts: Set<FaultKind> = [.coldStarts, .lateStore]
@@ -137,7 +139,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     /// own, so that they do not change what else a seed draws.
     static let drawnTogether = allCases.filter {
         ![.startupProtection, .schedules, .releases, .actions, .traffic, .slowLinks].contains($0)
-            && ![.oldStores, .lostStores, .mirrors].contains($0) && !once.contains($0)
+            && ![.oldStores, .lostStores, .mirrors, .ties].contains($0) && !once.contains($0)
             && !asked.contains($0) && !ofHealth.contains($0) && !ofCrashes.contains($0)
     }
 

@@ -137,7 +137,7 @@ struct FaultPlan {
         case .twins:
             faults += Neighbour.drawTwins(options, hostCount: hosts.count, &random)
         case .kills: add(from, .restartProxy)
-        case .edits, .ports, .lastHeartbeats:
+        case .edits, .ports, .lastHeartbeats, .ties:
             for _ in 0..<(kind == .lastHeartbeats ? 3 : 6) {
                 let (lot, host) = (random.number(0...999), random.number(0...hosts.count - 1))
                 let mishap = Mishap.draw(kind, &random)

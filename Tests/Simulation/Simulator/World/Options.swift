@@ -163,6 +163,7 @@ package struct Options: Sendable {
         }
         for kind in FaultKind.ofCrashes where random.chance(500) { faults.insert(kind) }
         if !faults.contains(.stores) { faults.remove(.restarts) }
+        if faults.contains(.edits), random.chance(200) { faults.insert(.ties) }
     }
 
     /// Nothing else happens, so that the lost machines alone have overdue instances.
@@ -185,7 +186,7 @@ package struct Options: Sendable {
 
     /// Whether every hang-up and every message arrives within a second.
     var isPrompt: Bool {
-        let harmless: [FaultKind] = [.stores, .releases, .edits, .ports, .lastHeartbeats]
+        let harmless: [FaultKind] = [.stores, .releases, .edits, .ports, .lastHeartbeats, .ties]
         return faults.subtracting(harmless + (link.loss == 0 ? [.slowLinks] : []))
             .isSubset(of: CrashChecker.healthy)
     }
@@ -299,7 +300,7 @@ package struct Options: Sendable {
     package mutating func remove(_ kind: FaultKind) {
         guard faults.remove(kind) != nil else { return }
         if kind == .bilibiliNodes { bilibiliNodes = [] }
-        if kind == .kills { faults.subtract(FaultKind.ofCrashes) }
+        if kind == .kills { faults.subtract(FaultKind.ofCrashes + [.ties]) }
         removed.append(kind)
     }
 
@@ -343,6 +344,7 @@ package struct Options: Sendable {
         case .twins: faults.formUnion([.checks, .kills])
         case .twinOutage: faults.formUnion([.checks, .kills, .twins])
         case .edits, .ports, .lastHeartbeats: faults.insert(.kills)
+        case .ties: faults.formUnion([.kills, .edits])
         case .restarts: faults.formUnion([.kills, .stores])
         case .smallEnv: addSmallEnv()
         case .coldStarts, .lateStore: addStarts(kind)

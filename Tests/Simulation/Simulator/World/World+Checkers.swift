@@ -17,6 +17,7 @@ extension World {
         if faults.contains(.movers) { all.append(MoverChecker()) }
         if faults.contains(.twins) { all.append(TwinChecker()) }
         if faults.contains(.kills) { all.append(CrashReportChecker()) }
+        if faults.contains(.ties) { all.append(TieChecker()) }
         if faults.contains(.smallEnv) { all.append(SmallEnvChecker()) }
         if faults.contains(.mirrors) { all.append(CopyChecker()) }
         if faults.contains(.stores) { all += [StoreChecker(), DurabilityChecker()] }
