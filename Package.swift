@@ -31,6 +31,8 @@ let program: [Target] = [
     .target(name: "CDiscoveryResolver"),
     // Signal handlers, which cannot be written in Swift.
     .target(name: "CDiscoveryCrash"),
+    // An allocator and a comparison for evhttp, which cannot be written in Swift either.
+    .target(name: "CDiscoveryEvhttp", dependencies: ["CLibevent"]),
     // HTTP/2, for gRPC.
     .systemLibrary(
         name: "CDiscoveryNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
@@ -70,8 +72,8 @@ let program: [Target] = [
     module(
         "HTTP",
         uses: [
-            "CLibevent", "CDiscoveryNghttp2", "CDiscoveryOpenSSL", "CDiscoveryResolver",
-            "CDiscoveryZlib",
+            "CLibevent", "CDiscoveryEvhttp", "CDiscoveryNghttp2", "CDiscoveryOpenSSL",
+            "CDiscoveryResolver", "CDiscoveryZlib",
         ],
         exclude: ["README.md"]),
     module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "CDiscoveryTime"]),

@@ -18,7 +18,7 @@
 #endif
 
 // Frees all that evhttp has parsed, and keeps the request pending. A held poll then takes the same
-// memory however long its URL and headers were. libevent must allocate with malloc.
+// memory however long its URL and headers were. libevent's blocks are malloc's; see tuning.h.
 static inline void discovery_request_trim(struct evhttp_request *request) {
     evhttp_clear_headers(request->input_headers);
     evbuffer_drain(request->input_buffer, evbuffer_get_length(request->input_buffer));

@@ -55,6 +55,22 @@ private let big = "GET /big HTTP/1.1\r\nHost: h\r\n\r\n"
         #expect(socket.receiveSome() == nil)
     }
 
+    /// A delayed ACK takes 40 ms every time, so one quick request shows that there is none.
+    @Test func `a client with Nagle's algorithm does not wait for an ACK of the handshake`() throws
+    {
+        let server = try TestServer(certificate: try Self.makeCertificate())
+        let isQuick = try (0..<20).contains { _ in
+            let socket = server.connect()
+            setOption(socket.descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, 0)
+            try #require(socket.startTLS())
+            let time = ContinuousClock().measure {
+                #expect(socket.sendAndReceive(get)?.status == 200)
+            }
+            return time < .milliseconds(30)
+        }
+        #expect(isQuick)
+    }
+
     @Test func `ALPN chooses HTTP 2 only for a client that offers no HTTP 1`() throws {
         let server = try TestServer(certificate: try Self.makeCertificate())
         for offer in [["h2"], ["grpc-exp", "h2"]] {

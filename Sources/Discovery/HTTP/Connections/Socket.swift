@@ -241,8 +241,7 @@ internal import Glibc
         guard let output = unsent else { return .all }
         let end = max(0, output.count - Self.writeBytesMax)
         while output.count > end {
-            let bytes = output.next
-            guard let count = write(bytes.span) else { return .failed }
+            guard let count = write(output) else { return .failed }
             if count == 0 { break }
             output.removeFirst(count)
         }
@@ -258,8 +257,20 @@ internal import Glibc
         let count = unsafe bytes.withUnsafeBytes {
             unsafe Glibc.send(descriptor, $0.baseAddress, min($0.count, Self.writeBytesMax), 0)
         }
-        if count >= 0 { return count }
-        return errno == EAGAIN || errno == EINTR ? 0 : nil
+        return Self.taken(count)
+    }
+
+    private func write(_ output: UnsentOutput) -> Int? {
+        guard let tls else {
+            return Self.taken(output.write(to: descriptor, bytesMax: Self.writeBytesMax))
+        }
+        let bytes = output.next
+        return tls.write(bytes.span)
+    }
+
+    @inline(__always)
+    private static func taken(_ result: Int) -> Int? {
+        result >= 0 ? result : errno == EAGAIN || errno == EINTR ? 0 : nil
     }
 }
 

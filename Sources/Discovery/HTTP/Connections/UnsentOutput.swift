@@ -1,3 +1,4 @@
+internal import Glibc
 internal import Synchronization
 
 /// Bytes that a socket, or a stream on it, has not taken yet. Loop thread only.
@@ -16,8 +17,8 @@ final class UnsentOutput {
     /// Whether the socket has room, and the output waits in the `SendQueue`.
     var isQueued = false
 
-    /// Smaller pieces are put together, so that they cost neither a system call nor a TLS record
-    /// each.
+    private static let vectorsMax = 64
+    /// Smaller pieces are put together, so that they do not cost a TLS record each.
     private static let sendBytesMin = 2 * TLSSession.recordBytesMax
 
     deinit { body?.readers.subtract(1, ordering: .relaxed) }
@@ -49,6 +50,23 @@ final class UnsentOutput {
         return bytes
     }
 
+    /// Writes up to `bytesMax` from where the pieces are. Returns what `writev` does.
+    func write(to descriptor: Int32, bytesMax: Int) -> Int {
+        unsafe withUnsafeTemporaryAllocation(of: iovec.self, capacity: Self.vectorsMax) { vectors in
+            var (count, left, start) = (0, bytesMax, offset)
+            for piece in pieces.prefix(Self.vectorsMax) where left > 0 {
+                // The piece keeps its bytes alive and in place.
+                let bytes = unsafe piece.bytes.withUnsafeBytes { $0.baseAddress }
+                let length = min(left, piece.count - start)
+                unsafe vectors[count] = iovec(
+                    iov_base: UnsafeMutableRawPointer(mutating: bytes?.advanced(by: start)),
+                    iov_len: length)
+                (count, left, start) = (count + 1, left - length, 0)
+            }
+            return unsafe writev(descriptor, vectors.baseAddress, Int32(count))
+        }
+    }
+
     func moveFirst(_ movedCount: Int, to target: inout [UInt8]) {
         let end = target.count + movedCount
         if target.capacity < end { target.reserveCapacity(max(end, 2 * target.count)) }
@@ -64,8 +82,8 @@ final class UnsentOutput {
         count -= sentCount
         takenCount += sentCount
         offset += sentCount
-        while let first = pieces.first, first.bytes.count <= offset {
-            offset -= pieces.removeFirst().bytes.count
+        while let first = pieces.first, first.count <= offset {
+            offset -= pieces.removeFirst().count
         }
     }
 }

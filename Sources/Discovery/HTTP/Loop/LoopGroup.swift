@@ -1,3 +1,4 @@
+internal import CDiscoveryEvhttp
 internal import CLibevent
 internal import Dispatch
 internal import Glibc
@@ -34,9 +35,7 @@ package struct LoopGroup: Sendable {
         // time, and keeps more and more of them: 90 MB beside a greedy client. Below 48 KB it costs
         // more time than it is worth.
         mallopt(M_MMAP_THRESHOLD, 48 * 1024)
-        // With these functions libevent calls malloc instead of calloc. In glibc 2.36 calloc
-        // bypasses the thread's cache and takes a lock.
-        unsafe event_set_mem_functions(malloc, realloc, free)
+        discovery_recycle_event_memory()
         var group = LoopGroup(
             ports: configuration.listeners.map(\.port), state: GroupState(handles))
         do throws(LoopError) {
@@ -60,6 +59,7 @@ package struct LoopGroup: Sendable {
         let outcome = Mutex(Result<[UInt16], LoopError>.success([]))
         let hasOutcome = DispatchSemaphore(value: 0)
         let thread = try startThread(named: "loop-\(handle.index)") { [self, listeners] in
+            defer { discovery_drop_event_memory() }
             do throws(LoopError) {
                 let loop = try EventLoop(handle, configuration, state)
                 defer { loop.shutDown() }

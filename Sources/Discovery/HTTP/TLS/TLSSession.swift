@@ -107,8 +107,15 @@ internal import Glibc
         assert(buffer.count >= Self.recordBytesMax, "a rest would wait within OpenSSL")
         if isNew, let outcome = screenGreeting() { return outcome }
         ERR_clear_error()
+        let wasShakingHands = isShakingHands
         let count = unsafe SSL_read(session, buffer.baseAddress, Int32(clamping: buffer.count))
-        return outcome(count)
+        let received = outcome(count)
+        // No bytes follow the client's last message of TLS 1.3, so the kernel would delay its ACK.
+        // A client with Nagle's algorithm holds its request back until then.
+        if wasShakingHands, !isShakingHands, case .nothing = received {
+            setOption(unsafe SSL_get_fd(session), Int32(IPPROTO_TCP), TCP_QUICKACK, 1)
+        }
+        return received
     }
 
     /// Sends up to a record. Returns how many bytes that was; nil after an error. After 0, the next
