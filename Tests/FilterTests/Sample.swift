@@ -11,19 +11,23 @@ enum Sample {
 
     private static let address = FilterType.record(["Host": .text, "Port": .integer])
 
-    static let value = FilterValue.record([
-        "ID": .text("web-1"), "Port": .integer(80), "Native": .boolean(true),
-        "Tags": texts(["v1.2", "all", "not", "a/b"]), "Ports": .list([.integer(-1), .integer(8)]),
-        "Meta": .map([
-            "env": .text("prod"), "a/b~": .text("/metrics"), "é": .text("é"), "blank": .text(""),
-            "quote": .text("\"\\\n"), "7": .text("1.50"),
-        ]),
-        "Addresses": .map(["lan": .record(["Host": .text("h"), "Port": .integer(81)])]),
-        "Checks": .list([
-            .record(["Status": .text("passing"), "Tags": texts(["x", "y"])]),
-            .record(["Status": .text("critical"), "Tags": .null]),
-        ]),
-    ])
+    static var value: FilterValue {
+        .record([
+            "ID": .text("web-1"), "Port": .integer(80), "Native": .boolean(true),
+            "Tags": texts(["v1.2", "all", "not", "a/b"]),
+            "Ports": .list([.integer(-1), .integer(8)]),
+            "Meta": .map([
+                "env": .text("prod"), "a/b~": .text("/metrics"), "é": .text("é"),
+                "blank": .text(""),
+                "quote": .text("\"\\\n"), "7": .text("1.50"),
+            ]),
+            "Addresses": .map(["lan": .record(["Host": .text("h"), "Port": .integer(81)])]),
+            "Checks": .list([
+                .record(["Status": .text("passing"), "Tags": texts(["x", "y"])]),
+                .record(["Status": .text("critical"), "Tags": .null]),
+            ]),
+        ])
+    }
 
     static func texts(_ texts: [String]) -> FilterValue { .list(texts.map(FilterValue.text)) }
 

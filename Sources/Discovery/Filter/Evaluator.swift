@@ -53,7 +53,7 @@ struct Evaluator {
         guard let value, let step = path.first else { return test(&self, value) }
         let rest = path.dropFirst()
         switch step {
-        case .field(let name): return reaches(value.members[name] ?? .null, rest, test: test)
+        case .field(let name): return reaches(value.field(name), rest, test: test)
         case .key(let key): return reaches(key.value(in: value.members), rest, test: test)
         case .index(let index):
             let elements = value.elements

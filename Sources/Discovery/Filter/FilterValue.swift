@@ -1,5 +1,5 @@
 /// The data that a filter is applied to.
-package indirect enum FilterValue: Sendable {
+package enum FilterValue {
     case text(String)
     case integer(Int64)
     case boolean(Bool)
@@ -8,8 +8,17 @@ package indirect enum FilterValue: Sendable {
     case map([String: FilterValue])
     /// Fields that the type names. A missing field is `null`.
     case record([String: FilterValue])
+    /// A record or a map that is read only as far as the filter looks into it.
+    case unread(any UnreadObject)
     /// The zero value of any type.
     case null
+}
+
+/// Must remember what it has read, because the limit on a filter's work counts a look as one step.
+package protocol UnreadObject: AnyObject {
+    /// `null` for a missing field.
+    func field(_ name: String) -> FilterValue
+    var members: [String: FilterValue] { get }
 }
 
 /// The shape of the data, against which a filter is checked once.
@@ -29,10 +38,15 @@ extension FilterValue {
     var boolean: Bool { if case .boolean(let boolean) = self { boolean } else { false } }
     var elements: [FilterValue] { if case .list(let elements) = self { elements } else { [] } }
 
-    var members: [String: FilterValue] {
+    package var members: [String: FilterValue] {
         switch self {
         case .map(let members), .record(let members): members
+        case .unread(let object): object.members
         default: [:]
         }
+    }
+
+    func field(_ name: String) -> FilterValue {
+        if case .unread(let object) = self { object.field(name) } else { members[name] ?? .null }
     }
 }

@@ -43,7 +43,7 @@ extension Span<UInt8> {
     }
 
     /// The bytes as UTF-8, with U+FFFD for invalid ones.
-    var decoded: String {
+    package var decoded: String {
         do {
             return String(copying: try UTF8Span(validating: self))
         } catch {

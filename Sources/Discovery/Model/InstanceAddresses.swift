@@ -80,6 +80,14 @@ package struct InstanceAddresses {
         for _ in 0..<count { add(content.packed[reader.field(of: packed).range]) }
     }
 
+    /// Whether `all` would have an address. Allocates nothing.
+    package static func exist(in content: InstanceContent) -> Bool {
+        content.hasAddress { url in
+            let layout = URLParts.Layout(url)
+            return !layout.host.isEmpty && layout.port(in: url) != nil
+        }
+    }
+
     private mutating func add(_ url: ArraySlice<UInt8>) {
         if let address = Address(url, portNames: portNames) { all.append(address) }
     }

@@ -12,10 +12,10 @@ package final class BodyCache: ViewAttachment {
 
     private let responses = Mutex(Entries<AnyEncoder, Response>(countMax: entriesMax))
     private let gzipped = Mutex(Entries<AnyEncoder, Response>(countMax: entriesMax))
-    private let fragments = Mutex(Entries<FragmentKey, SharedBody>(countMax: fragmentsMax))
+    private let fragments = Mutex(Entries<FragmentKey, [SharedBody.Piece]>(countMax: fragmentsMax))
     private let memory: MemoryBudget?
     private let rowBytes: Int
-    /// What outlives the view: the node's lists, from which catalogs are put together.
+    /// What outlives the view: the node's lists, from which responses are put together.
     package let lists: ListCache?
 
     /// The rows of the view are charged to `memory` until the view is freed.
@@ -43,8 +43,8 @@ package final class BodyCache: ViewAttachment {
         gzipped.withLock { $0.insert(response, for: encoder) }
     }
 
-    package func fragment(_ encoder: any FragmentEncoder) -> SharedBody? {
-        fragments.withLock { $0.find(FragmentKey(encoder: encoder)) }
+    package func fragment(_ key: FragmentKey) -> [SharedBody.Piece]? {
+        fragments.withLock { $0.find(key) }
     }
 
     /// Two threads may encode the same. Both then get the response of the first.
@@ -52,28 +52,23 @@ package final class BodyCache: ViewAttachment {
         responses.withLock { $0.insert(response, for: encoder) }
     }
 
-    func insert(_ fragment: SharedBody, for encoder: any FragmentEncoder) -> SharedBody {
-        fragments.withLock { $0.insert(fragment, for: FragmentKey(encoder: encoder)) }
+    func insert(_ fragment: [SharedBody.Piece], for key: FragmentKey) -> [SharedBody.Piece] {
+        fragments.withLock { $0.insert(fragment, for: key) }
     }
 }
 
-private struct FragmentKey: Equatable {
-    let encoder: any FragmentEncoder
-
-    static func == (one: FragmentKey, other: FragmentKey) -> Bool {
-        one.encoder.isEqual(to: other.encoder)
-    }
-}
-
-/// A few values. The one that was not used for the longest time makes room for a new one.
+/// A few values. Once they are many, the least recently used makes room for a new one.
 private struct Entries<Key: Equatable, Value> {
     let countMax: Int
     /// The most recently used last.
     var entries: [(key: Key, value: Value)] = []
 
     mutating func find(_ key: Key) -> Value? {
-        guard let index = entries.lastIndex(where: { $0.key == key }) else { return nil }
-        if index < entries.count - 1 { entries.append(entries.remove(at: index)) }
+        guard let index = entries.indices.last(where: { entries[$0].key == key }) else {
+            return nil
+        }
+        if entries.count <= countMax / 2 { return entries[index].value }
+        entries.append(entries.remove(at: index))
         return entries[entries.count - 1].value
     }
 

@@ -7,10 +7,7 @@ package enum ConsulWeights {
 
     /// What the weights of one list are divided by for Consul's clients. They see the weights that
     /// they have sent, unless that would change the shares.
-    package static func divisor(of weights: some Sequence<Int64>) -> Int64 {
+    package static func divisor(of weights: [Int64]) -> Int64 {
         weights.allSatisfy { $0.isMultiple(of: factor) } ? factor : 1
     }
-
-    /// The same for an array. Generic code that is called from another module is much slower.
-    package static func divisor(of weights: [Int64]) -> Int64 { divisor(of: weights[...]) }
 }

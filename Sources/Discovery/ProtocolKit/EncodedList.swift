@@ -29,7 +29,8 @@ package struct EncodedList<Key: Comparable & Sendable>: Sendable {
         var byteCount: Int
         /// Nil if an item has changed since.
         var sealed: (body: SharedBody, isSeparated: Bool)?
-        var digest: ListDigest?
+        /// Of the items, once the block is sealed.
+        var digest = ListDigest()
 
         init(_ items: [Item]) {
             self.items = items
@@ -59,6 +60,10 @@ package struct EncodedList<Key: Comparable & Sendable>: Sendable {
 
     /// Roughly the memory besides the bytes, which are charged with their blocks.
     package var byteCount: Int { count * MemoryLayout<Item>.stride * 3 / 2 }
+
+    package var encodedBytes: Int { blocks.reduce(0) { $0 + $1.byteCount } }
+
+    package var keys: some Sequence<Key> { blocks.lazy.flatMap { $0.items.lazy.map(\.key) } }
 
     // MARK: Changing
 
@@ -99,7 +104,7 @@ package struct EncodedList<Key: Comparable & Sendable>: Sendable {
     /// Splits a large block, and joins a small one with a neighbour.
     private mutating func changed(_ index: Int, by byteCount: Int) {
         blocks[index].byteCount += byteCount
-        (blocks[index].sealed, blocks[index].digest) = (nil, nil)
+        blocks[index].sealed = nil
         let load = blocks[index].load
         if blocks[index].items.isEmpty {
             blocks.remove(at: index)
@@ -140,26 +145,47 @@ package struct EncodedList<Key: Comparable & Sendable>: Sendable {
 
     // MARK: Reading
 
-    /// Appends all items by reference.
-    package mutating func append(to body: inout ResponseBody) throws(MemoryShortage) {
-        try seal(in: body.listMemory)
+    /// Appends all items by reference. Returns a hash of the items in their order.
+    @discardableResult
+    package mutating func append(to body: inout ResponseBody) throws(MemoryShortage) -> UInt64 {
+        try seal(for: &body)
         body.append(shared: blocks.compactMap { $0.sealed?.body })
+        return blocks.reduce(into: ListDigest()) { $0.append($1.digest) }.value
     }
 
-    /// A hash of the items in their order.
-    package mutating func digest() -> UInt64 {
-        var whole = ListDigest()
-        for index in blocks.indices {
-            let own =
-                blocks[index].digest
-                ?? blocks[index].items.reduce(into: ListDigest()) { $0.append($1.bytes) }
-            blocks[index].digest = own
-            whole.append(own)
+    /// The list with what `part` leaves of each item. It shares the blocks that stay whole.
+    package mutating func selecting(
+        for body: inout ResponseBody, _ part: (ArraySlice<UInt8>) -> ArraySlice<UInt8>
+    ) throws(MemoryShortage) -> Self {
+        try seal(for: &body)
+        var list = Self(separator: separator)
+        for whole in blocks {
+            var items: [Item] = []
+            for item in whole.items {
+                let bytes = part(item.bytes)
+                if !bytes.isEmpty {
+                    items.append(Item(key: item.key, role: item.role, bytes: bytes))
+                }
+            }
+            let rest = Block(items)
+            list.count += items.count
+            if rest.byteCount == whole.byteCount {
+                list.blocks.append(whole)
+            } else if let last = list.blocks.last, last.sealed == nil, last.load + rest.load <= 1 {
+                list.blocks[list.blocks.count - 1] = Block(last.items + items)
+            } else if !items.isEmpty {
+                list.blocks.append(rest)
+            }
         }
-        return whole.value
+        return list
     }
 
-    private mutating func seal(in memory: ListMemory) throws(MemoryShortage) {
+    private mutating func seal(for body: inout ResponseBody) throws(MemoryShortage) {
+        try seal(in: body.listMemory)
+        body.listedBytes = max(body.listedBytes, encodedBytes)
+    }
+
+    mutating func seal(in memory: ListMemory) throws(MemoryShortage) {
         var previous = Role.opening
         for index in blocks.indices {
             let isSeparated = previous != .opening && blocks[index].items[0].role != .closing
@@ -186,8 +212,10 @@ package struct EncodedList<Key: Comparable & Sendable>: Sendable {
         }
         let body = try memory.share(bytes)
         let shared = body.bytes
+        block.digest = ListDigest()
         for (index, start) in starts.enumerated() {
             block.items[index].bytes = shared[start..<start + block.items[index].bytes.count]
+            block.digest.append(block.items[index].bytes)
         }
         block.sealed = (body, isSeparated)
     }

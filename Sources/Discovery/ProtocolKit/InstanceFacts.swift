@@ -1,5 +1,6 @@
 package import DiscoveryCore
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// An instance as text, for protocols that have hosts and ports instead of URLs.
 package struct InstanceFacts {
@@ -24,6 +25,11 @@ package struct InstanceFacts {
         let tags = metadata.map { $1.isEmpty ? $0 : "\($0)=\($1)" }
         return version.isEmpty || metadata.contains { $0.key == "version" }
             ? tags : tags + ["version=\(version)"]
+    }
+
+    /// The same as `tags`, but reads no more than it has to.
+    package static func tags(of instance: Instance) -> [String] {
+        instance.shown.decoded([String].self, for: tagsKey) ?? InstanceFacts(instance).tags
     }
 
     /// A URL without a path. `host` has no brackets.

@@ -2,29 +2,42 @@ internal import DiscoveryCore
 package import DiscoveryHTTP
 internal import Synchronization
 
-/// The materialized lists of a node, by form, env and ACL. Callable from any thread.
+/// The lists that a node keeps between reads. Callable from any thread.
 package final class ListCache: Sendable {
     /// Clients choose the forms, so their number needs a limit.
-    package static let listsMax = 1_024
+    package static let listsMax = 16_384
     /// Longer than the longest wait of a blocking query, and than any client's usual pause.
     package static let idleSecondsMax = 15 * 60
 
-    private struct Key: Hashable {
-        let type: ObjectIdentifier
-        let form: any Hashable & Sendable
-        let env: [UInt8]?
-        let audience: Int
+    struct Key: Hashable {
+        private let type: ObjectIdentifier
+        fileprivate let form: any ListForm
+        private let scope: [UInt8]?
+        private let audience: Int
+        private let hash: Int
+
+        /// `scope`: the env or the app. `audience`: as in `CatalogView`.
+        init(_ type: Any.Type, _ form: some ListForm, scope: [UInt8]?, audience: Int = 0) {
+            (self.type, self.form) = (ObjectIdentifier(type), form)
+            (self.scope, self.audience) = (scope, audience)
+            hash = form.hashValue ^ scope.hashValue ^ audience
+        }
 
         static func == (one: Key, other: Key) -> Bool {
-            (one.type, one.audience) == (other.type, other.audience) && one.env == other.env
+            (one.type, one.audience) == (other.type, other.audience) && one.scope == other.scope
                 && one.form.isEqual(to: other.form)
         }
 
-        func hash(into hasher: inout Hasher) {
-            form.hash(into: &hasher)
-            hasher.combine(env)
-            hasher.combine(audience)
-        }
+        func hash(into hasher: inout Hasher) { hasher.combine(hash) }
+    }
+
+    /// A list, and the memory that it takes.
+    struct Kept<List: Sendable> {
+        let list: List
+        /// For all but the encoded bytes, which their pieces charge.
+        let charge: Charge
+        let encodedBytes: Int
+        let instanceBytes: Int
     }
 
     private struct Entry {
@@ -78,10 +91,8 @@ package final class ListCache: Sendable {
     private let table = Mutex(Table())
     private let encodings = Atomic(0)
     private let memory: MemoryBudget
-    /// What the lists of all forms are made from.
-    package let parts: PartCache
 
-    package init(in memory: MemoryBudget) { (self.memory, parts) = (memory, PartCache(in: memory)) }
+    package init(in memory: MemoryBudget) { self.memory = memory }
 
     package var count: Int { table.withLock { $0.entries.count } }
 
@@ -90,55 +101,39 @@ package final class ListCache: Sendable {
 
     func noteEncoding() { encodings.add(1, ordering: .relaxed) }
 
-    /// `read` returns the head, and the bytes that the list has encoded. With a `bytesMax`, the
-    /// result is nil if the change takes more work, or if another thread has the list.
-    func update<List: MaterializedList>(
-        _ type: List.Type, _ form: List.Form, to view: CatalogView, changing bytesMax: Int?,
-        _ listMemory: ListMemory,
-        read: (inout List) throws(MemoryShortage) -> (ResponseHead, Int)
-    ) throws(MemoryShortage) -> ResponseHead? {
-        let key = Key(
-            type: ObjectIdentifier(type), form: form, env: view.env, audience: view.audience)
-        let (slot, blank): (ListSlot<List>, Entry) = slot(for: key, formBytes: form.byteCount)
-        defer { trim(sparing: slot, freeing: bytesMax) }
-        func work(_ kept: inout ListSlot<List>.State?) throws(MemoryShortage) -> ResponseHead? {
-            // Without all recent changes, a list of them has every instance.
-            let isComplete = view.changes?.isComplete
-            if kept?.isComplete != isComplete, view.byteCount > bytesMax ?? .max { return nil }
-            let base = kept?.base ?? CatalogDiff.Base()
-            guard let diff = CatalogDiff(from: base, to: view, bytesMax: bytesMax ?? .max) else {
-                return nil
+    /// Lends the list of a key to `work`, which takes it out while it changes it. Unless the caller
+    /// `waits`, the result is nil if another thread has the list. `sizeMax`: as in `relieve`.
+    func withList<List, Result: Sendable>(
+        _ key: Key, waits: Bool, freeing sizeMax: Int?,
+        _ work: (inout Kept<List>?) throws(MemoryShortage) -> Result?
+    ) throws(MemoryShortage) -> Result? {
+        let (slot, blank): (ListSlot<List>, Entry) = slot(for: key)
+        defer { trim(sparing: slot, freeing: sizeMax) }
+        func change(_ kept: inout Kept<List>?) throws(MemoryShortage) -> Result? {
+            let before = kept?.charge
+            defer {
+                var entry = blank
+                entry.ownBytes = kept.map { $0.charge.byteCount + $0.encodedBytes } ?? 0
+                entry.instanceBytes = kept?.instanceBytes ?? 0
+                if kept?.charge !== before { replace(entry, for: key) }
             }
-            if let bytesMax, kept?.list.extraWork(for: diff) ?? 0 > bytesMax { return nil }
-            // A list that is left half changed is not put back.
-            var list = kept.take()?.list ?? List(form)
-            var entry = blank
-            defer { replace(entry, for: key) }
-            try list.apply(diff, leadingTo: view, in: listMemory)
-            let (head, encodedBytes) = try read(&list)
-            guard list.isReusable else { return head }
-            let next = CatalogDiff.Base(view)
-            let charge = Charge(list.byteCount + next.byteCount, to: memory)
-            kept = .init(list: list, base: next, isComplete: isComplete, charge: charge)
-            entry.ownBytes = charge.byteCount + encodedBytes
-            entry.instanceBytes = view.byteCount
-            return head
+            return try work(&kept)
         }
-        if bytesMax == nil {
-            return try slot.state.withLock { kept throws(MemoryShortage) in try work(&kept) }
+        if waits {
+            return try slot.kept.withLock { kept throws(MemoryShortage) in try change(&kept) }
         }
-        return try slot.state.withLockIfAvailable { kept throws(MemoryShortage) in
-            try work(&kept)
+        return try slot.kept.withLockIfAvailable { kept throws(MemoryShortage) in
+            try change(&kept)
         } ?? nil
     }
 
     /// Also returns the entry of the slot without a list.
-    private func slot<List>(for key: Key, formBytes: Int) -> (ListSlot<List>, Entry) {
+    private func slot<List>(for key: Key) -> (ListSlot<List>, Entry) {
         table.withLock { table in
             let known = table.entries[key]
             let slot = known?.slot as? ListSlot<List> ?? ListSlot<List>()
             let blank = Entry(
-                slot: slot, form: known?.form ?? Charge(formBytes, to: memory),
+                slot: slot, form: known?.form ?? Charge(key.form.byteCount, to: memory),
                 retiredBefore: table.retiredBytes)
             if known == nil { _ = table.put(blank, for: key) }
             return (slot, blank)
@@ -157,58 +152,56 @@ package final class ListCache: Sendable {
         _ = table.withLock { table in
             table.retiredBytes = retiredBytes
             defer { table.chargeRetained(to: memory) }
-            return table.entries.map { key, entry in
-                var entry = entry
-                entry.idleSeconds += 1
-                return table.put(entry.idleSeconds > Self.idleSecondsMax ? nil : entry, for: key)
+            var idle: [Key] = []
+            var index = table.entries.startIndex
+            while index != table.entries.endIndex {
+                table.entries.values[index].idleSeconds += 1
+                if table.entries.values[index].idleSeconds > Self.idleSecondsMax {
+                    idle.append(table.entries.keys[index])
+                }
+                table.entries.formIndex(after: &index)
             }
+            return idle.map { table.put(nil, for: $0) }
         }
-        parts.sweep()
         trim(sparing: nil, freeing: nil)
     }
 
     /// Evicts lists while memory is tight. Those larger than `sizeMax` are left to the next sweep,
     /// because others wait for the calling thread.
     func relieve(freeing sizeMax: Int?) {
-        if memory.isTight, parts.byteCount <= sizeMax ?? .max { parts.removeAll() }
         while memory.isTight, evict(sparing: nil, sizeMax, if: { _ in true }) {}
     }
 
-    /// All lists and parts together may take half of the budget.
+    /// All lists together may take half of the budget.
     private func trim(sparing slot: AnyObject?, freeing sizeMax: Int?) {
-        let isOver = { [memory, parts] (table: Table) in
-            table.entries.count > Self.listsMax
-                || table.byteCount + parts.byteCount > memory.bytesMax / 2
+        let isOver = { [memory] (table: Table) in
+            table.entries.count > Self.listsMax || table.byteCount > memory.bytesMax / 2
         }
         while evict(sparing: slot, sizeMax, if: isOver) {}
         relieve(freeing: sizeMax)
     }
 
-    /// The list is freed after the lock, because loops wait for that.
+    /// Evicts a sixteenth of the lists at once, so that sorting is rare. They are freed after the
+    /// lock, because loops wait for that.
     private func evict(sparing exempt: AnyObject?, _ sizeMax: Int?, if isNeeded: (Table) -> Bool)
         -> Bool
     {
-        let evicted: Entry? = table.withLock { table in
-            guard isNeeded(table) else { return nil }
+        let evicted: [Entry] = table.withLock { table in
+            guard isNeeded(table) else { return [] }
             defer { table.chargeRetained(to: memory) }
-            let least = table.entries.lazy
+            let candidates = table.entries.lazy
                 .filter { $0.value.slot !== exempt && $0.value.size <= sizeMax ?? .max }
-                .min { $0.value.worth < $1.value.worth }
-            return least.flatMap { table.put(nil, for: $0.key) }
+                .map { (key: $0.key, worth: $0.value.worth) }.sorted { $0.worth < $1.worth }
+            return candidates.prefix(1 + candidates.count / 16).compactMap {
+                table.put(nil, for: $0.key)
+            }
         }
-        return evicted != nil
+        return !evicted.isEmpty
     }
 }
 
-private final class ListSlot<List: MaterializedList>: Sendable {
-    struct State {
-        let list: List
-        let base: CatalogDiff.Base
-        let isComplete: Bool?
-        let charge: Charge
-    }
-
-    let state = Mutex<State?>(nil)
+private final class ListSlot<List: Sendable>: Sendable {
+    let kept = Mutex<ListCache.Kept<List>?>(nil)
 }
 
 /// Bytes that are charged to a budget while this object lives.

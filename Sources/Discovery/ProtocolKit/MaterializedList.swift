@@ -37,6 +37,13 @@ extension MaterializedList {
     package func extraWork(for diff: CatalogDiff) -> Int { 0 }
 }
 
+/// A list, and the view that it was last brought to.
+private struct Follower<List: MaterializedList> {
+    let list: List
+    let base: CatalogDiff.Base
+    let isComplete: Bool?
+}
+
 extension ResponseBody {
     /// Brings the list of this form to the view, and lets `write` respond from it.
     ///
@@ -46,11 +53,28 @@ extension ResponseBody {
         from type: List.Type, _ form: List.Form, of view: CatalogView,
         write: (inout List, inout ResponseBody) throws(MemoryShortage) -> ResponseHead
     ) throws(MemoryShortage) -> ResponseHead {
-        let cache = lists ?? ListCache(in: listMemory.budget)
-        let head = try cache.update(type, form, to: view, changing: changedBytesMax, listMemory) {
-            list throws(MemoryShortage) in
+        let (memory, bytesMax) = (listMemory, changedBytesMax)
+        let key = ListCache.Key(type, form, scope: view.env, audience: view.audience)
+        let head: ResponseHead? = try (lists ?? ListCache(in: memory.budget)).withList(
+            key, waits: bytesMax == nil, freeing: bytesMax
+        ) { (kept: inout ListCache.Kept<Follower<List>>?) throws(MemoryShortage) in
+            // Without all recent changes, a list of them has every instance.
+            let (isComplete, limit) = (view.changes?.isComplete, bytesMax ?? .max)
+            guard kept?.list.isComplete == isComplete || view.byteCount <= limit,
+                let diff = CatalogDiff(from: kept?.list.base ?? .init(), to: view, bytesMax: limit),
+                bytesMax == nil || kept?.list.list.extraWork(for: diff) ?? 0 <= limit
+            else { return nil }
+            // A list that is left half changed is not put back.
+            var list = kept.take()?.list.list ?? List(form)
+            try list.apply(diff, leadingTo: view, in: memory)
             let head = try write(&list, &self)
-            return (head, sharedCount)
+            guard list.isReusable else { return head }
+            let base = CatalogDiff.Base(view)
+            kept = .init(
+                list: Follower(list: list, base: base, isComplete: isComplete),
+                charge: Charge(list.byteCount + base.byteCount, to: memory.budget),
+                encodedBytes: listedBytes, instanceBytes: view.byteCount)
+            return head
         }
         if head == nil { isDeferred = true }
         return head ?? ResponseHead(status: 503, contentType: ResponseHead.text)
@@ -63,9 +87,7 @@ package struct ListMemory {
     let allowance: ResponseBody.Allowance
     let cache: ListCache?
     /// As in `ListCache.relieve`.
-    let freedSizeMax: Int?
-
-    package var parts: PartCache { cache?.parts ?? .none }
+    var freedSizeMax: Int?
 
     /// Other lists make room if they have to.
     func share(_ bytes: [UInt8]) throws(MemoryShortage) -> SharedBody {

@@ -37,13 +37,15 @@ package struct ResponseBody {
 
     /// The end of the body. Append to it.
     package var bytes: [UInt8] = []
-    private var pieces: [SharedBody] = []
+    private var pieces: [SharedBody.Piece] = []
     private var allowance: Allowance
     private let memory: MemoryBudget
     package var lists: ListCache?
     let changedBytesMax: Int?
     /// Whether the body is to be dropped, because a list would have passed `changedBytesMax`.
-    package var isDeferred = false
+    package internal(set) var isDeferred = false
+    /// The encoded bytes of the largest list that the body was made from.
+    var listedBytes = 0
 
     /// `lists`: nil makes each list from nothing. `changedBytesMax`: the most memory of instances
     /// that a list may take in; with nil it also waits for a thread that has the list.
@@ -63,52 +65,50 @@ package struct ResponseBody {
         defer { bytes = end }
         try write(&end) { bytes throws(MemoryShortage) in
             try checkMemory(for: bytes.count)
-            pieces.append(SharedBody(bytes, in: memory))
+            if !bytes.isEmpty { pieces.append(.init(bytes.span, in: memory)) }
             bytes.removeAll(keepingCapacity: true)
         }
     }
 
-    /// Appends the fragment by reference. It is encoded once for each view.
-    package mutating func append(_ fragment: some FragmentEncoder, of view: AppView)
-        throws(MemoryShortage)
-    {
+    /// Appends what `encode` writes, by reference. It is encoded once for each view.
+    package mutating func append(
+        _ fragment: FragmentKey, of view: AppView,
+        encode: (inout ResponseBody) throws(MemoryShortage) -> Void
+    ) throws(MemoryShortage) {
         endPiece()
         let cache = BodyCache.of(view.attachment)
-        if let cached = cache?.fragment(fragment) { return pieces.append(cached) }
-        var body = ResponseBody(allowance, in: memory)
-        try fragment.encode(view, into: &body)
+        if let cached = cache?.fragment(fragment) { return pieces += cached }
+        var body = ResponseBody(allowance, in: memory, lists: cache?.lists)
+        try encode(&body)
         try body.checkMemory(for: body.bytes.count)
-        let encoded = try body.finish()
-        pieces.append(cache?.insert(encoded, for: fragment) ?? encoded)
+        let encoded = try body.finish().pieces
+        pieces += cache?.insert(encoded, for: fragment) ?? encoded
     }
 
-    /// Ends the piece before it grows large, so that a long list is given up as soon as memory runs
-    /// out.
-    package mutating func append(item: [UInt8]) throws(MemoryShortage) {
-        bytes += item
-        if bytes.count < Self.smallBytesMax / 2 { return }
-        try checkMemory(for: bytes.count)
-        endPiece()
+    /// Makes a small body one piece, because each piece costs every response that refers to it.
+    package mutating func joinIfSmall() {
+        let whole = SharedBody(pieces: pieces)
+        if whole.count + bytes.count > Self.smallBytesMax / 2 { return }
+        (pieces, bytes) = ([], whole.bytes + bytes)
     }
 
     // MARK: For lists
 
-    package var parts: PartCache { lists?.parts ?? .none }
-
-    /// Whether encoding these instances takes more than the gateway allows here; see `respond`.
-    package func isTooMuch(_ instances: [Instance]) -> Bool {
-        changedBytesMax.map { instances.reduce(0) { $0 + $1.byteCount } > $0 } ?? false
+    /// Defers the body if encoding instances of so many bytes takes more than the gateway allows
+    /// here; see `respond`. Returns whether the encoder may go on.
+    package mutating func allows(work byteCount: Int) -> Bool {
+        if byteCount > changedBytesMax ?? .max { isDeferred = true }
+        return !isDeferred
     }
 
     var listMemory: ListMemory {
         ListMemory(
             budget: memory, allowance: allowance, cache: lists, freedSizeMax: changedBytesMax)
     }
-    var sharedCount: Int { pieces.reduce(0) { $0 + $1.count } }
 
     mutating func append(shared bodies: [SharedBody]) {
         endPiece()
-        pieces += bodies
+        for body in bodies { pieces += body.pieces }
     }
 
     // MARK: For the gateway
@@ -120,19 +120,20 @@ package struct ResponseBody {
     package mutating func finish() throws(MemoryShortage) -> SharedBody {
         if bytes.count > Self.negligibleBytes { try checkMemory(for: bytes.count) }
         endPiece()
-        return SharedBody(joining: exchange(&pieces, with: []))
+        return SharedBody(pieces: exchange(&pieces, with: []))
     }
 
     /// Begins another body in the memory of this one, unless that has grown large.
     package mutating func reset(_ allowance: Allowance) {
-        self.allowance = allowance
+        (self.allowance, listedBytes) = (allowance, 0)
         if !pieces.isEmpty { pieces = [] }
         if bytes.capacity > 4 * Self.smallBytesMax { bytes = [] }
         bytes.removeAll(keepingCapacity: true)
     }
 
     private mutating func endPiece() {
-        if !bytes.isEmpty { pieces.append(SharedBody(bytes, in: memory)) }
+        if bytes.isEmpty { return }
+        pieces.append(.init(bytes.span, in: memory))
         bytes.removeAll(keepingCapacity: true)
     }
 

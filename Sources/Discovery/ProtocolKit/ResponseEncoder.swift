@@ -11,11 +11,11 @@ package protocol ResponseEncoder: Hashable, Sendable {
 
     /// The fragment that `encode` appends for this view, if any. The gateway counts a cached
     /// fragment as no work.
-    func fragment(of view: AppView) -> (any FragmentEncoder)?
+    func fragment(of view: AppView) -> FragmentKey?
 }
 
 extension ResponseEncoder {
-    package func fragment(of view: AppView) -> (any FragmentEncoder)? { nil }
+    package func fragment(of view: AppView) -> FragmentKey? { nil }
 }
 
 /// An encoder whose response says whether ACLs have cut its list.
@@ -24,9 +24,13 @@ package protocol TruncationReporter: ResponseEncoder {
     func reporting(denied: @autoclosure () -> CatalogView) -> Self
 }
 
-/// Writes the bytes of one app, which responses about several apps then share.
-package protocol FragmentEncoder: Hashable, Sendable {
-    func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage)
+/// Names some bytes about one app, which responses about several apps share.
+package struct FragmentKey: Equatable, Sendable {
+    private let form: Int
+    private let name: [UInt8]?
+
+    /// Both together must tell the fragment from all others of a view.
+    package init(form: Int, name: [UInt8]? = nil) { (self.form, self.name) = (form, name) }
 }
 
 /// An encoder of any protocol. One that is made once and kept is compared by identity alone.

@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(
-        arguments: [([], 6...8), (.isCompressed, 20...60)]
+        arguments: [([], 8...10), (.isCompressed, 20...60)]
             as [(Query.Wait.Options, ClosedRange<Int>)])
     func `a costly list goes out less often, and never a second late`(
         options: Query.Wait.Options, lists: ClosedRange<Int>
@@ -107,19 +107,47 @@ import Testing
         #expect(left < 1_000)
     }
 
-    @Test func `the first change goes out at once, also after a deploy`() {
+    /// Makes a change, and returns how many consumers get it at once. These poll again.
+    @discardableResult private func deliver() -> Int {
+        test.wait(20 * millisecond)
+        change()
+        let views = polls.map { test.take($0)?.view }
+        polls = zip(polls, views).map { old, view in
+            view.map { test.poll([("a.b", $0.latest)]) } ?? old
+        }
+        return views.count { $0 != nil }
+    }
+
+    @Test func `after a quiet time three changes go out at once, and the fourth waits`() {
         fill(200, consumers: 40)
         for _ in 0..<2 {
-            change()
-            let views = polls.compactMap { test.take($0)?.view }
-            #expect(views.count == 40)
-            polls = views.map { test.poll([("a.b", $0.latest)]) }
-            test.wait(TimeSpan.second)
+            #expect((0..<4).map { _ in deliver() } == [40, 40, 40, 0])
+            test.wait(850 * millisecond)
+            polls = polls.compactMap { test.take($0)?.view }.map { test.poll([("a.b", $0.latest)]) }
+            test.wait(3 * TimeSpan.second)
         }
+    }
+
+    @Test func `short breaks in a deploy save up no further lists`() {
+        fill(200, consumers: 40)
+        let start = test.now.monotonic
+        var lists = 0
+        for _ in 0..<20 {
+            lists += (0..<3).map { _ in deliver() }.reduce(0, +)
+            test.wait(TimeSpan.second)
+            let views = polls.map { test.take($0)?.view }
+            lists += views.count { $0 != nil }
+            polls = zip(polls, views).map { old, view in
+                view.map { test.poll([("a.b", $0.latest)]) } ?? old
+            }
+        }
+        #expect(lists / 40 <= 3 + (test.now.monotonic - start) / (900 * millisecond))
     }
 
     @Test func `a poll that comes back waits too, but not that of a new consumer`() throws {
         fill(200, consumers: 40)
+        for _ in 0..<2 { deliver() }
+        test.wait(20 * millisecond)
         let before = test.latest()
         change()
         let first = try #require(test.take(polls[0])?.view).latest

@@ -30,7 +30,7 @@ import Testing
         }
         #expect(bodies[1].gzipCost == 50_000)
         let first = bodies[0].gzipped(in: nil)
-        #expect(bodies[1].gzipCost == 0 && bodies[1].gzipped(in: nil).pieces[1] === first.pieces[1])
+        #expect(bodies[1].gzipCost == 0 && bodies[1].gzipped(in: nil).pieces[2] === first.pieces[2])
         #expect(first.count < 50_000 / 20)
     }
 

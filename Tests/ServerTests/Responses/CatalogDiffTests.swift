@@ -13,7 +13,17 @@ import Testing
         return view
     }
 
-    /// Apps of several blocks, and small ones that come and go.
+    @Test func `a change replaces one page of apps`() throws {
+        for number in 0..<200 { try rig.register(Sample(appid: "a\(number)")) }
+        let old = try view()
+        try rig.register(Sample(appid: "a70", version: "2"))
+        let shared = zip(old.pages, try view().pages).map {
+            $0.apps.span.isIdentical(to: $1.apps.span)
+        }
+        #expect(shared == [true, false, true, true])
+    }
+
+    /// Apps of several blocks, and several pages of small ones that come and go.
     @Test func `a diff has exactly the instances that differ, in order`() throws {
         let seed = Seed("LIST_SEED")
         var random = seed.generator
@@ -21,10 +31,10 @@ import Testing
         for round in 0..<20 {
             for _ in 0..<(round == 0 ? 900 : random.next() % 40) {
                 let sample =
-                    random.next() % 4 > 0
+                    random.next() % 2 > 0
                     ? Sample(appid: "big", hostname: "h\(random.next() % 1_000)")
                     : Sample(
-                        env: "e\(random.next() % 2)", appid: "a\(random.next() % 9)",
+                        env: "e\(random.next() % 2)", appid: "a\(random.next() % 150)",
                         zone: "z\(random.next() % 2)")
                 if round > 0, random.next() % 2 == 0 {
                     try rig.cancel(sample.instance().key)
@@ -33,6 +43,8 @@ import Testing
                 }
             }
             let new = try view()
+            rig.node.checkInvariants()
+            #expect(new.apps.flatMap(\.instances).count == rig.instances.count, "\(seed)")
             let both = [old, new].map { view in
                 Dictionary(view.apps.flatMap(\.instances).map { ($0.key, $0) }) { $1 }
             }

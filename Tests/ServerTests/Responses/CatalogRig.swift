@@ -7,6 +7,7 @@ import Testing
 
 @testable import DiscoveryConsul
 @testable import DiscoveryCore
+@testable import DiscoveryEnvoy
 @testable import DiscoveryEureka
 @testable import DiscoveryPrometheusTargets
 @testable import DiscoveryServer
@@ -17,6 +18,8 @@ final class CatalogRig {
         let name: String
         let scope: Query.Scope
         let encoder: AnyEncoder
+        /// Read instead of the scope.
+        var app: AppKey?
 
         /// The same reader with an ACL. All ACLs have one audience, as if their hashes collided.
         func seeing(only prefix: String) -> Reader {
@@ -123,19 +126,51 @@ final class CatalogRig {
 
     func outcome(_ scope: Query.Scope) throws -> Outcome { try run { _ in .query(Query(scope)) } }
 
+    private func outcome(for reader: Reader) throws -> Outcome {
+        guard let app = reader.app else { return try outcome(reader.scope) }
+        return try run { .query(Query(.apps($0.store(apps: [(app, 0)]), .anyStatus))) }
+    }
+
     func read(_ reader: Reader, gzip: Bool = false) throws -> Response {
-        try Responder.encode(outcome(reader.scope), with: reader.encoder, gzip: gzip, in: memory)
+        try Responder.encode(outcome(for: reader), with: reader.encoder, gzip: gzip, in: memory)
     }
 
     /// From a new view, and without any list or cached response.
     func readFromNothing(_ reader: Reader) throws -> Response {
         node.dropViews()
         var body = ResponseBody(.unlimited, in: MemoryBudget(bytesMax: .max))
-        let head = try reader.encoder.base.encode(outcome(reader.scope), into: &body)
+        var outcome = try outcome(for: reader)
+        if case .apps(let views, let missing) = outcome {
+            outcome = .apps(views.map(\.withoutAttachment), missing: missing)
+        }
+        let head = try reader.encoder.base.encode(outcome, into: &body)
         return Response(head, try body.finish())
     }
 
     func sweep() { lists.sweep(retiredBytes: node.retiredBytes) }
+
+    func native(_ format: ResponseFormat, app: String = "big") throws -> Reader {
+        Reader(
+            name: "\(format)", scope: .everything, encoder: bilibili(format), app: try appKey(app))
+    }
+
+    /// The lists of one app in each protocol.
+    func readers(ofApp name: String) throws -> [Reader] {
+        let formats: [ResponseFormat] = [
+            .polls, .fetch(.byZone), .fetchs(.array), .balance(zone: bytes("sh001")),
+        ]
+        let choice = EndpointChoice(zone: bytes("sh001"), use: .any)
+        let foreign = [
+            eureka(.app), consul(.health) { $0.name = name }, consul(.catalog) { $0.name = name },
+            Reader(
+                name: "Envoy", scope: .everything,
+                encoder: AnyEncoder(LoadAssignment(name: name, choice: choice, known: 0))),
+        ]
+        return try formats.map { try native($0, app: name) }
+            + foreign.map {
+                Reader(name: $0.name, scope: $0.scope, encoder: $0.encoder, app: try appKey(name))
+            }
+    }
 
     func eureka(_ kind: EurekaList.Kind, _ format: EurekaFormat = .json, refills: Bool = false)
         -> Reader
@@ -163,5 +198,13 @@ final class CatalogRig {
         var query = TargetQuery()
         query.zone = bytes(zone)
         return Reader(name: "Prometheus \(zone)", scope: .allCatalogs, encoder: AnyEncoder(query))
+    }
+}
+
+extension AppView {
+    fileprivate var withoutAttachment: AppView {
+        AppView(
+            app: app, latest: latest, zones: zones, env: env, schedule: schedule, filter: filter,
+            statuses: statuses, made: made, byteCount: byteCount, cursor: cursor)
     }
 }

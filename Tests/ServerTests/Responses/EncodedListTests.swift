@@ -33,9 +33,9 @@ import Testing
                 previous = item.role
                 try fresh.set(key, to: item.bytes, as: item.role, in: body.listMemory)
             }
-            try list.append(to: &body)
+            let digest = try list.append(to: &body)
             let written = try body.finish()
-            let isSame = written.bytes == expected && list.digest() == fresh.digest()
+            let isSame = try written.bytes == expected && digest == fresh.append(to: &body)
             try #require(isSame && list.count == model.count, "\(seed), round \(round)")
             pieceCounts.append(written.pieces.count)
         }
@@ -43,11 +43,12 @@ import Testing
     }
 
     @Test func `the digest depends on the order of the items`() throws {
-        let memory = ResponseBody(.large, in: MemoryBudget(bytesMax: .max)).listMemory
+        var body = ResponseBody(.large, in: MemoryBudget(bytesMax: .max))
+        let memory = body.listMemory
         let digests = try [["a", "b"], ["b", "a"], ["a"], []].map { texts in
             var list = List()
             for (key, text) in texts.enumerated() { try list.set(key, to: bytes(text), in: memory) }
-            return list.digest()
+            return try list.append(to: &body)
         }
         #expect(Set(digests).count == 4)
     }

@@ -111,7 +111,8 @@ import Testing
         zone.insert(instance, slot: Slot(0))
         let app = CatalogView.App(key: instance.key.app, zones: [zone])
         let view = CatalogView(
-            Array(repeating: app, count: 20_000), env: [], number: 1, latest: 1, attachment: nil)
+            [.init(Array(repeating: app, count: 20_000))], env: [], number: 1, latest: 1,
+            attachment: nil)
         for number in 0..<3_000 {
             _ = ask(.catalog(view), AnyEncoder(NumberedEncoder(number: number)))
         }

@@ -57,6 +57,7 @@ import Testing
     private func sample(_ number: Int, value: Int = 0) -> Sample {
         Sample(
             appid: number < 600 ? "big" : "app\(number / 20)", hostname: "h\(number)",
+            addrs: ["http://1.1.1.1:\(1_000 + number)", "grpc://1.1.1.1:90"],
             metadata: [("k", "\(value)")])
     }
 
@@ -87,44 +88,66 @@ import Testing
         }
     }
 
-    @Test func `a change makes the parts of one instance, and a new filter makes none`() throws {
-        let rig = try makeRig(50)
-        func made(by reader: CatalogRig.Reader) throws -> Int {
-            let before = rig.lists.parts.makingCount
-            #expect(try rig.read(reader).body.text.contains("h7"))
-            return rig.lists.parts.makingCount - before
+    @Test func `a change of a large app costs one encoding in each of its lists`() throws {
+        let rig = try makeRig(600)
+        let readers = try rig.readers(ofApp: "big")
+        for reader in readers { _ = try rig.read(reader, gzip: true) }
+        try rig.register(sample(300, value: 1))
+        for reader in readers {
+            let before = rig.lists.encodingCount
+            let plain = try rig.read(reader).body
+            #expect(rig.lists.encodingCount <= before + 1, "\(reader.name)")
+            #expect(plain.gzipCost <= EncodedList<Int>.blockBytesMax + 1_000, "\(reader.name)")
+            #expect(plain.text.contains(#""k":"1""#), "\(reader.name)")
         }
-        func service(without port: Int) throws -> CatalogRig.Reader {
-            let filter = try Filter("Service.Port != \(port)", for: Selectors.health)
-            return rig.consul(.health, filter: filter) { $0.name = "big" }
-        }
-        let readers = [try service(without: 1), rig.eureka(.vip("big", isSecure: false))]
-        #expect(try readers.map(made) == [150, 50])
-        try rig.register(sample(3, value: 1))
-        #expect(try readers.map(made) == [3, 1])
-        #expect(try made(by: service(without: 2)) == 0)
     }
 
-    @Test func `parts count as memory, and go with their instances`() throws {
+    @Test func `a new filter encodes nothing, and keeps nothing`() throws {
         let rig = try makeRig(50)
-        _ = try rig.read(rig.consul(.health) { $0.name = "big" })
-        rig.node.dropViews()
-        let full = rig.memory.bytes
-        for _ in 0..<10 { rig.sweep() }
-        #expect(full > 50_000 && rig.memory.bytes == full)
-        for number in 0..<25 { try rig.register(sample(number, value: 1)) }
-        for _ in 0..<10 { rig.sweep() }
-        #expect((full * 2 / 5...full * 3 / 5).contains(rig.memory.bytes))
-        for _ in 0..<ListCache.idleSecondsMax { rig.sweep() }
-        #expect(rig.memory.bytes == 0)
+        func read(host: Int) throws -> [String] {
+            let (service, check) = (
+                try Filter("Node.Node == h\(host)", for: Selectors.health),
+                try Filter("Node == h\(host)", for: Selectors.check)
+            )
+            let readers = [
+                rig.consul(.health, filter: service) { $0.name = "big" },
+                rig.consul(.state, filter: check),
+            ]
+            defer { rig.node.dropViews() }
+            return try readers.map { try rig.read($0).body.text }
+        }
+        _ = try read(host: 11)
+        let before = (rig.lists.encodingCount, rig.memory.bytes)
+        #expect(try read(host: 12).allSatisfy { $0.contains("h12") && !$0.contains("h11") })
+        #expect((rig.lists.encodingCount, rig.memory.bytes) == before)
     }
 
-    @Test func `parts take a quarter of the memory at most`() throws {
-        let rig = try makeRig(300, bytesMax: 2_000_000)
-        let reader = rig.consul(.health) { $0.name = "big" }
-        #expect(try rig.read(reader).body.bytes == rig.readFromNothing(reader).body.bytes)
-        rig.node.dropViews()
-        #expect((450_000...505_000).contains(rig.memory.bytes))
+    @Test func `the names of the services keep nothing for an instance`() throws {
+        let sizes = try [100, 500].map { count in
+            let rig = try makeRig(count)
+            _ = try rig.read(rig.consul(.services))
+            rig.node.dropViews()
+            return rig.memory.bytes
+        }
+        #expect(sizes[0] == sizes[1])
+    }
+
+    @Test func `a fetch has the latest heartbeat, and a poll has it after a minute`() throws {
+        let rig = try makeRig(600)
+        let (poll, fetch) = (try rig.native(.polls), try rig.native(.fetch(.byZone)))
+        func show(_ readers: CatalogRig.Reader..., renewal: WallTime) throws -> [Bool] {
+            try rig.register(sample(599, value: Int(rig.now.monotonic.nanoseconds)))
+            return try readers.map {
+                try rig.read($0).body.text.contains(#""renew_timestamp":\#(renewal.nanoseconds)"#)
+            }
+        }
+        _ = try show(poll, fetch, renewal: .epoch)
+        let key = try sample(0).instance().key
+        try rig.run { .renew(Renewal(key: $0.store(key.packed))) }
+        let renewal = rig.now.wall
+        #expect(try show(poll, fetch, renewal: renewal) == [false, true])
+        rig.pass(AppView.ageMax)
+        #expect(try show(poll, renewal: renewal) == [true])
     }
 
     @Test func `a large VIP is left to another queue`() throws {
@@ -331,7 +354,7 @@ import Testing
         for number in 0..<ListCache.listsMax + 3 {
             _ = try rig.read(rig.prometheus(zone: "z\(number)"))
         }
-        #expect(rig.lists.count == ListCache.listsMax)
+        #expect((ListCache.listsMax * 7 / 8...ListCache.listsMax).contains(rig.lists.count))
     }
 
     @Test func `lists go when memory is tight, and one that ran out of it is made anew`() throws {

@@ -43,11 +43,12 @@ struct EventMatcher {
         }
         var hashes: Set = [Evacuations.hash(of: filter.hostname)]
         for group in groups {
-            for member in group.members where matches(member.instance.key) {
-                zones.insert(group.name)
-                let instance = member.instance
-                Evacuations.forEachMachine(of: instance.key, instance.content) { hashes.insert($0) }
-            }
+            guard let app = filter.app,
+                let key = InstanceKey(app, zone: group.name, hostname: filter.hostname),
+                let instance = group.find(key)
+            else { continue }
+            zones.insert(group.name)
+            Evacuations.forEachMachine(of: key, instance.content) { hashes.insert($0) }
         }
         machines = hashes
     }
@@ -78,9 +79,9 @@ struct EventMatcher {
 
     private func matches(_ key: InstanceKey) -> Bool {
         let packed = key.packed.span
-        return matchesApp(of: key)
-            && (filter.hostname.isEmpty
-                || filter.hostname.holdsSame(as: packed.extracting(key.hostname.range)))
+        let hostname = packed.extracting(key.hostname.range)
+        return (filter.hostname.isEmpty || filter.hostname.holdsSame(as: hostname))
+            && matchesApp(of: key)
     }
 
     private func matchesApp(of key: InstanceKey) -> Bool {

@@ -71,7 +71,7 @@ struct EventRing {
 
     /// The latest `countMax` events that fit, the latest first. Their times decide, because the
     /// events of peers may have come late.
-    func latest(_ countMax: Int, where fits: (Event) -> Bool) -> [Event] {
+    func latest(_ countMax: Int, where fits: (borrowing Event) -> Bool) -> [Event] {
         var (found, tooEarly) = ([UInt32](), WallTime.min)
         func keepLatest() {
             found = Array(found.sorted { self[$0].time > self[$1].time }.prefix(countMax))

@@ -21,6 +21,7 @@ extension InstanceContent {
     }
 
     func removing(_ key: String) -> InstanceContent {
+        if metadata(where: { $0.holdsSame(as: key.utf8.span) }).isEmpty { return self }
         let others = unpacked.metadata.filter { !$0.key.elementsEqual(key.utf8) }
         return merging(others, keepsOld: false) ?? self
     }

@@ -48,6 +48,9 @@ package final class Instance: Sendable {
     package let status: InstanceStatus
     /// The node whose client made this version, as an index into the registry's `Origins`.
     let origin: UInt16
+    /// The weight in `shown`, which lists need of every instance: 0 if the key is absent, and -1 if
+    /// the value does not fit.
+    let statedWeight: Int32
     /// When the instance was registered last.
     package let registered: WallTime
     /// When the instance was first registered, or last set to status 1 by `set`.
@@ -67,6 +70,7 @@ package final class Instance: Sendable {
         (key, ownStatus, origin) = (draft.key, draft.spec.status, draft.origin)
         (registered, upSince, version) = (draft.registered, draft.upSince, draft.version)
         servingSince = draft.servingSince
+        statedWeight = draft.spec.content.statedWeight.map { Int32(exactly: $0) ?? -1 } ?? 0
         if draft.conditions.isEmpty, draft.spec.declaresNothing {
             (details, shown, status) = (nil, draft.spec.content, draft.spec.status)
             contentHash = Instance.hash(key, shown, status)

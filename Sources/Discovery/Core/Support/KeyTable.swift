@@ -2,7 +2,7 @@
 ///
 /// Open addressing, linear probing, backward-shift deletion (so removed entries leave no marks that
 /// would slow down look-ups). Eight bytes per place, at most 3/4 full: 11 to 21 bytes per entry.
-struct KeyTable {
+package struct KeyTable {
     private struct Place {
         /// Compared before the caller has to touch the slab. Its low bits are the entry's home: the
         /// index where a search for it begins.
@@ -16,7 +16,9 @@ struct KeyTable {
     private var mask = 15
     private(set) var count = 0
 
-    func find(_ hash: UInt32, where isMatch: (UInt32) -> Bool) -> UInt32? {
+    package init() {}
+
+    package func find(_ hash: UInt32, where isMatch: (UInt32) -> Bool) -> UInt32? {
         var index = Int(hash) & mask
         while places[index].slot != 0 {
             if places[index].hash == hash, isMatch(places[index].slot &- 1) {
@@ -28,7 +30,7 @@ struct KeyTable {
     }
 
     /// The key must not be in the table yet.
-    mutating func insert(_ slot: UInt32, _ hash: UInt32) {
+    package mutating func insert(_ slot: UInt32, _ hash: UInt32) {
         if (count + 1) * 4 > places.count * 3 { grow() }
         place(Place(hash: hash, slot: slot &+ 1))
         count += 1
@@ -53,6 +55,12 @@ struct KeyTable {
         }
         places[hole] = .vacant
         count -= 1
+    }
+
+    /// Keeps the memory.
+    package mutating func removeAll() {
+        for index in places.indices { places[index] = .vacant }
+        count = 0
     }
 
     private mutating func grow() {

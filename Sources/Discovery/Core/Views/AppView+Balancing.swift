@@ -67,7 +67,12 @@ extension Instance {
     /// The same for Consul, Eureka and DNS, whose lists change only if the shares do.
     package var reducedWeight: Int64 { shapedWeight?.reduced ?? ownWeight }
 
-    package var ownWeight: Int64 { shown.weight }
+    package var ownWeight: Int64 {
+        statedWeight > 0 ? Int64(statedWeight) : hasWeight ? shown.weight : Balancing.weightUsual
+    }
+
+    /// Whether the metadata has a `weight`.
+    package var hasWeight: Bool { statedWeight != 0 }
 
     /// The own weight, small enough to be added up.
     var boundedWeight: Int64 { min(ownWeight, Balancing.weightMax) }
@@ -75,8 +80,7 @@ extension Instance {
 
 extension InstanceContent {
     /// The `weight` in the metadata, or the usual one.
-    var weight: Int64 {
-        guard let value = value(for: "weight") else { return Balancing.weightUsual }
-        return Balancing.weight(value.span)
-    }
+    var weight: Int64 { statedWeight ?? Balancing.weightUsual }
+
+    var statedWeight: Int64? { value(for: "weight").map { Balancing.weight($0.span) } }
 }

@@ -8,6 +8,8 @@ package typealias AttachmentMaker = @Sendable (_ rowCount: Int) -> any ViewAttac
 /// One application as one kind of reader sees it: some zones, some statuses, at one moment.
 package final class AppView: Sendable {
     package let app: AppKey
+    /// The first bytes of the appid as a number, by which most views can be sorted.
+    package let namePrefix: UInt128
     /// The `latest_timestamp` that goes with exactly these instances.
     package let latest: Int64
     /// Sorted by name. A zone may be empty.
@@ -19,9 +21,9 @@ package final class AppView: Sendable {
     package let schedule: ZoneSchedule?
     /// The zone asked for; nil: all.
     let filter: [UInt8]?
-    let statuses: UInt8
+    package let statuses: UInt8
     /// When the view was made.
-    let made: Instant
+    package let made: Instant
     package let instanceCount: Int
     /// Whether an instance in `zones` has a `ShapedWeight`.
     package let isShaped: Bool
@@ -65,7 +67,8 @@ package final class AppView: Sendable {
         }
 
         package var name: [UInt8] { group.name }
-        var count: Int { group.count(of: statuses) }
+        /// The number of `rows`.
+        package var count: Int { group.count(of: statuses) }
 
         /// Together they have all instances of the zone, sorted by hostname.
         package var blocks: [Block] { group.blocks.map { Block(members: $0) } }
@@ -76,10 +79,16 @@ package final class AppView: Sendable {
         /// Sorted by hostname. Each use goes through the whole zone, so the node leaves that to
         /// whoever writes the answer.
         package var rows: [RegistryView.Row] {
-            zip(group.members, renewals).compactMap { member, renewed in
-                if member.instance.status.mask & statuses == 0 { return nil }
-                return RegistryView.Row(instance: member.instance, renewed: renewed)
+            var (rows, position) = ([RegistryView.Row](), 0)
+            rows.reserveCapacity(count)
+            for block in group.blocks {
+                for index in block.indices where block[index].instance.status.mask & statuses != 0 {
+                    let renewed = renewals[position + index]
+                    rows.append(RegistryView.Row(instance: block[index].instance, renewed: renewed))
+                }
+                position += block.count
             }
+            return rows
         }
     }
 
@@ -90,6 +99,8 @@ package final class AppView: Sendable {
         attachment: (any ViewAttachment)? = nil
     ) {
         self.app = app
+        let name = app.packed[app.appid.range].prefix(16)
+        namePrefix = name.reduce(0) { $0 << 8 | UInt128($1) } << (128 - 8 * name.count)
         self.latest = latest
         self.zones = zones
         self.env = env
@@ -107,5 +118,5 @@ package final class AppView: Sendable {
 
 extension AppView {
     /// Views that are older than this are dropped.
-    static let ageMax = 60 * TimeSpan.second
+    package static let ageMax = 60 * TimeSpan.second
 }

@@ -1,19 +1,21 @@
 /// The instances in which a catalog differs from an earlier or a later one.
 ///
 /// Instances are immutable and are compared by identity, so a diff misses nothing that an instance
-/// shows. Blocks that both catalogs share are not looked into.
+/// shows. Pages and blocks that both catalogs share are not looked into.
 package struct CatalogDiff {
     /// What a diff starts from: the apps of a view, without its attachment.
     package struct Base: Sendable {
-        fileprivate var apps: [CatalogView.App] = []
+        fileprivate var pages: [[CatalogView.App]] = []
 
         /// The empty catalog.
         package init() {}
 
-        package init(_ view: CatalogView) { apps = view.unsorted }
+        package init(_ view: CatalogView) { pages = view.pages.map(\.apps) }
 
         /// The memory without the instances.
-        package var byteCount: Int { apps.count * MemoryLayout<CatalogView.App>.stride }
+        package var byteCount: Int {
+            pages.reduce(0) { $0 + $1.count } * MemoryLayout<CatalogView.App>.stride
+        }
     }
 
     /// At least one of the two instances is there.
@@ -36,10 +38,13 @@ package struct CatalogDiff {
 
     /// Nil if the instances that differ have more than `bytesMax`, by the larger of each pair.
     package init?(from base: Base, to view: CatalogView, bytesMax: Int = .max) {
-        if base.apps.isEmpty, view.byteCount > bytesMax { return nil }
-        if base.apps == view.unsorted { return }
+        if base.pages.isEmpty, view.byteCount > bytesMax { return nil }
+        var (before, after) = (base.pages, Base(view).pages)
+        for index in 0..<min(before.count, after.count) where before[index] == after[index] {
+            (before[index], after[index]) = ([], [])
+        }
         var byteCount = 0
-        for (key, old, new) in Self.unequal(base.apps, view.unsorted) {
+        for (key, old, new) in Self.unequal(before.flatMap(\.self), after.flatMap(\.self)) {
             let changes = Self.changes(from: old?.blocks ?? [], to: new?.blocks ?? [])
             for change in changes {
                 byteCount += max(change.old?.byteCount ?? 0, change.new?.byteCount ?? 0)

@@ -18,6 +18,21 @@ package final class CatalogView: Sendable {
         package var instances: [Instance] { zones.flatMap { $0.members.map(\.instance) } }
     }
 
+    /// Neighbouring apps. The views of a catalog share a page until one of its apps changes.
+    struct Page: Sendable {
+        static let size = 64
+
+        let apps: [App]
+        fileprivate let byteCount: Int
+        fileprivate let schedulesDigest: UInt64
+
+        init(_ apps: [App]) {
+            self.apps = apps
+            byteCount = apps.reduce(0) { $0 + $1.byteCount }
+            schedulesDigest = apps.reduce(0) { $0 ^ ($1.schedule?.digest(of: $1.key) ?? 0) }
+        }
+    }
+
     /// Nil: all envs.
     package let env: [UInt8]?
     /// A later view of the node has a greater number.
@@ -32,17 +47,19 @@ package final class CatalogView: Sendable {
     /// Tells the views apart that `filter` makes for different readers; 0 for the whole.
     package let audience: Int
     /// Most apps keep their position from one view to the next.
-    let unsorted: [App]
+    let pages: [Page]
 
     init(
-        _ apps: [App], env: [UInt8]?, number: Int, latest: Int64, changes: RecentChanges? = nil,
+        _ pages: [Page], env: [UInt8]?, number: Int, latest: Int64, changes: RecentChanges? = nil,
         audience: Int = 0, attachment: (any ViewAttachment)?
     ) {
         (self.env, self.number, self.latest) = (env, number, latest)
         (self.changes, self.audience, self.attachment) = (changes, audience, attachment)
-        unsorted = apps
-        byteCount = apps.reduce(0) { $0 + $1.byteCount }
+        self.pages = pages
+        byteCount = pages.reduce(0) { $0 + $1.byteCount }
     }
+
+    var unsorted: [App] { pages.flatMap(\.apps) }
 
     /// Sorted by appid and env. Each use sorts anew, so the node leaves that to whoever encodes
     /// the view.
@@ -52,22 +69,20 @@ package final class CatalogView: Sendable {
     package var unlistedInstances: [Instance] { unsorted.flatMap(\.unlisted.values) }
 
     /// A hash of the schedules of all apps.
-    package var schedulesDigest: UInt64 {
-        unsorted.reduce(0) { $0 ^ ($1.schedule?.digest(of: $1.key) ?? 0) }
-    }
+    package var schedulesDigest: UInt64 { pages.reduce(0) { $0 ^ $1.schedulesDigest } }
 
     /// The same view with some of its apps.
     package func filter(for audience: Int = 0, _ isIncluded: (AppKey) -> Bool) -> CatalogView {
         var changes = changes
         changes?.all.removeAll { !isIncluded($0.key.app) }
         return CatalogView(
-            unsorted.filter { isIncluded($0.key) }, env: env, number: number, latest: latest,
-            changes: changes, audience: audience, attachment: nil)
+            pages.map { Page($0.apps.filter { isIncluded($0.key) }) }, env: env, number: number,
+            latest: latest, changes: changes, audience: audience, attachment: nil)
     }
 
     func adding(_ changes: RecentChanges, attachment: (any ViewAttachment)?) -> CatalogView {
         CatalogView(
-            unsorted, env: env, number: number, latest: latest, changes: changes,
+            pages, env: env, number: number, latest: latest, changes: changes,
             attachment: attachment)
     }
 }

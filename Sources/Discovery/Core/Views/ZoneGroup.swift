@@ -62,6 +62,14 @@ struct ZoneGroup: Sendable {
         return blocks[block][index].instance
     }
 
+    func find(_ key: InstanceKey) -> Instance? {
+        if blocks.isEmpty { return nil }
+        let (block, index) = position(of: key)
+        return blocks[block].dropFirst(index).first.flatMap {
+            $0.instance.key == key ? $0.instance : nil
+        }
+    }
+
     func count(of statuses: UInt8) -> Int {
         (statuses & InstanceStatus.up.mask != 0 ? up.count : 0)
             + (statuses & InstanceStatus.waiting.mask != 0 ? waitingCount : 0)
@@ -144,8 +152,21 @@ struct ZoneGroup: Sendable {
             key.isHostPreceding(blocks[$0][0].instance.key)
         }
         let members = blocks[nextBlock - 1]
-        let index = Self.search(members.indices) { !members[$0].instance.key.isHostPreceding(key) }
-        return (nextBlock - 1, index)
+        var range = members.indices
+        while !range.isEmpty {
+            // A comparison waits for memory twice. This loop fetches for seven of them at once.
+            let (start, step) = (range.lowerBound, range.count / 8 + 1)
+            var byteCount = 0
+            for index in stride(from: start + step - 1, to: range.upperBound, by: step) {
+                byteCount &+= members[index].instance.key.packed.count
+            }
+            precondition(byteCount > 0, "no key is empty")
+            let part = Self.search(0..<range.count / step) {
+                !members[start + $0 * step + step - 1].instance.key.isHostPreceding(key)
+            }
+            range = start + part * step..<min(start + part * step + step - 1, range.upperBound)
+        }
+        return (nextBlock - 1, range.lowerBound)
     }
 
     /// Finds the first index that matches by a binary search; the end of the range if none does.

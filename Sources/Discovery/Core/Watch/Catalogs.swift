@@ -12,8 +12,27 @@ struct Catalogs {
         /// Kept until the next change, or `viewsEnd`.
         var view: CatalogView?
         var viewWithChanges: CatalogView?
+        /// What the next view shares with the last. Nil for a page with an app that has changed.
+        var pages: [CatalogView.Page?] = []
 
-        mutating func dropViews() { (view, viewWithChanges) = (nil, nil) }
+        mutating func dropViews() { (view, viewWithChanges, pages) = (nil, nil, []) }
+
+        mutating func dropViews(ofAppAt position: Int) {
+            (view, viewWithChanges) = (nil, nil)
+            let page = position / CatalogView.Page.size
+            if page < pages.count { pages[page] = nil }
+        }
+
+        /// Takes a reference to each app of the pages that have changed, and copies no instance.
+        mutating func currentPages(of all: PagedArray<App>) -> [CatalogView.Page] {
+            let size = CatalogView.Page.size
+            let current = stride(from: 0, to: apps.count, by: size).map { start in
+                (start / size < pages.count ? pages[start / size] : nil)
+                    ?? .init(apps[start...].prefix(size).map { all[Int($0)].listed })
+            }
+            pages = current
+            return current
+        }
     }
 
     /// Where an app is listed, and with which content.
@@ -78,6 +97,7 @@ struct Catalogs {
     /// The last app of the catalog takes the place.
     private mutating func unlist(_ app: AppIndex, _ listing: Listing) {
         let last = catalogs[Int(listing.catalog)].apps.removeLast()
+        dropViews(of: last)
         if last != app {
             catalogs[Int(listing.catalog)].apps[Int(listing.position)] = last
             listings[Int(last)]?.position = listing.position
@@ -116,7 +136,6 @@ struct Catalogs {
         indices[env].map(latest) ?? lastTimestamp.value(for: 0)
     }
 
-    /// Takes a reference to each app, and copies no instance.
     mutating func view(_ index: CatalogIndex, of registry: borrowing Registry, at now: Instant)
         -> CatalogView
     {
@@ -137,18 +156,14 @@ struct Catalogs {
         _ index: CatalogIndex?, of apps: PagedArray<App>, _ attach: AttachmentMaker?,
         at now: Instant
     ) -> CatalogView {
-        let catalog = index.map { catalogs[Int($0)] }
-        let apps = (catalog?.apps ?? catalogs.flatMap(\.apps)).map {
-            CatalogView.App(
-                key: apps[Int($0)].key, zones: apps[Int($0)].zones,
-                schedule: apps[Int($0)].schedule, unlisted: apps[Int($0)].unlisted
-            )
-        }
+        let chosen = index.map { Int($0)..<Int($0) + 1 } ?? catalogs.indices
+        let pages = chosen.flatMap { catalogs[$0].currentPages(of: apps) }
         viewCount += 1
         viewsEnd = viewsEnd ?? now.addingSaturated(AppView.ageMax)
         return CatalogView(
-            apps, env: catalog?.env, number: viewCount, latest: index.map(latest) ?? 0,
-            attachment: attach?(apps.count))
+            pages, env: index.map { catalogs[Int($0)].env }, number: viewCount,
+            latest: index.map(latest) ?? 0,
+            attachment: attach?(pages.reduce(0) { $0 + $1.apps.count }))
     }
 
     mutating func viewWithChanges(
@@ -175,7 +190,7 @@ struct Catalogs {
             return
         }
         wholeView = nil
-        catalogs[Int(listing.catalog)].dropViews()
+        catalogs[Int(listing.catalog)].dropViews(ofAppAt: Int(listing.position))
     }
 
     /// See `LatestTimestamp.clamp`.
@@ -203,9 +218,22 @@ struct Catalogs {
                 content ^= application.catalogContent
             }
             precondition(content == catalog.content, "a catalog has missed a change")
+            var (kept, fresh) = (catalog, catalog)
+            fresh.dropViews()
+            let (old, new) = (kept.currentPages(of: apps), fresh.currentPages(of: apps))
+            precondition(
+                old.flatMap(\.apps).elementsEqual(new.flatMap(\.apps)) {
+                    $0.instances.elementsEqual($1.instances, by: ===) && $0.schedule == $1.schedule
+                }, "a page has missed a change")
             listedCount += catalog.apps.count
         }
         precondition(
             listedCount == apps.count { $0.instanceCount > 0 }, "an app is in no catalog")
+    }
+}
+
+extension App {
+    fileprivate var listed: CatalogView.App {
+        CatalogView.App(key: key, zones: zones, schedule: schedule, unlisted: unlisted)
     }
 }

@@ -90,6 +90,12 @@ struct Readiness {
         return Withholding(cause: cause, remaining: isCopying ? nil : end.map { $0 - now })
     }
 
+    /// False if the reader gets every list, so that a poll of many apps need not look at each.
+    @inline(__always)
+    func mayWithhold(from reader: Query.Reader) -> Bool {
+        isRefilling && (!shortApps.isEmpty || Self.cause(in: phase, .other, for: reader) != nil)
+    }
+
     func list(of app: AppKey, isEmpty: Bool = false) -> List {
         if app.isOfNodes { return .nodes }
         return shortApps.contains(app) ? .short(isEmpty: isEmpty) : .other

@@ -19,7 +19,9 @@ struct ShortApps {
     var lacksApp: Bool { !leftOut.isEmpty }
     var examples: [AppKey] { firstApps.filter(contains) }
 
-    func contains(_ app: AppKey) -> Bool { hasHeard(of: app) || leftOut.contains(Self.name(app)) }
+    func contains(_ app: AppKey) -> Bool {
+        !isEmpty && (hasHeard(of: app) || leftOut.contains(Self.name(app)))
+    }
 
     func hasHeard(of app: AppKey) -> Bool { heard.contains(Self.name(app)) }
 

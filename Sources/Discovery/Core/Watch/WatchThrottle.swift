@@ -1,14 +1,24 @@
 /// Sends the whole lists of a large app that keeps changing less often, the more they cost.
 ///
-/// The lists of one version are a round. The next round begins when their cost is paid off. An app
-/// that was quiet owes nothing, so its first change goes out at once.
+/// The lists of one version are a round, and rounds are paid off one after the other. A round may
+/// begin while at most two others are unpaid. So after a quiet time three changes go out at once.
 struct WatchThrottle {
     private struct Round {
-        var start: Instant
-        var end: Instant
         /// The timestamp of the whole app when the round began.
         var latest: Int64
+        /// When the paying of this round starts and ends.
+        var start = Instant.longAgo
+        var paid = Instant.longAgo
+        var previousPaid = Instant.longAgo
+        /// When the next round may begin.
+        var end = Instant.longAgo
         var hasTimer = false
+
+        mutating func begin(latest: Int64, at now: Instant) {
+            (self.latest, end, previousPaid) = (latest, previousPaid, paid)
+            start = max(now, paid)
+            paid = start
+        }
     }
 
     /// So much of a list is free: apps of some 70 instances are never paced.
@@ -44,27 +54,26 @@ struct WatchThrottle {
     mutating func charge(
         _ app: AppIndex, latest: Int64, byteCount: Int, isCompressed: Bool, at now: Instant
     ) {
-        var round = rounds[app] ?? Round(start: now, end: now, latest: latest)
-        if now >= round.end { (round.start, round.end, round.latest) = (now, now, latest) }
+        var round = rounds[app] ?? Round(latest: latest)
+        if now >= round.end, round.latest != latest || now >= round.paid {
+            round.begin(latest: latest, at: now)
+        }
         let cost = (byteCount - Self.freeBytes) * Self.pausePerByte
-        round.end = min(
-            round.end + cost / (isCompressed ? Self.compression : 1), round.start + Self.pauseMax)
+        round.paid = min(
+            round.paid + cost / (isCompressed ? Self.compression : 1), round.start + Self.pauseMax)
         rounds[app] = round
     }
 
-    /// Called when a poll is held back, so that `popDue` names its app. False if no round is on.
-    @discardableResult
-    mutating func startTimer(of app: AppIndex) -> Bool {
-        guard let round = rounds[app] else { return false }
-        if round.hasTimer { return true }
+    /// Called when a poll is held back, so that `popDue` names its app.
+    mutating func startTimer(of app: AppIndex) {
+        guard let round = rounds[app], !round.hasTimer else { return }
         rounds[app]?.hasTimer = true
         timers.add(app, due: round.end)
-        return true
     }
 
     mutating func popDue(at now: Instant) -> AppIndex? {
         guard let app = timers.popDue(at: now) else { return nil }
-        rounds[app] = nil
+        rounds[app]?.hasTimer = false
         return app
     }
 }

@@ -22,7 +22,7 @@ extension Watches {
     func withholding(of polled: PolledApp, _ registry: borrowing Registry, at now: Instant)
         -> Withholding?
     {
-        guard readiness.isRefilling else { return nil }
+        guard readiness.mayWithhold(from: polled.reader) else { return nil }
         let list = readiness.list(of: polled.key(in: registry))
         return readiness.withholding(list, from: polled.reader, at: now)
     }

@@ -84,9 +84,8 @@ extension Watches {
                     || registry.hasDeltaLog(of: app, since: subscription.base)
                 {
                     respondIfChanged(subscription, &shared, &registry, in: &step)
-                } else if !throttle.startTimer(of: app) {
-                    // The pause has ended during the wake-up.
-                    polls.release(app, at: now)
+                } else {
+                    throttle.startTimer(of: app)
                 }
                 budget -= max(1, before - polls.subscriptionCount)
                 if budget <= 0 { polls.yieldWake() }

@@ -25,17 +25,8 @@ internal import CDiscoveryZlib
 
     /// A block that is not the last and holds at most 65,535 bytes as they are.
     static func storedBlock(_ bytes: [UInt8]) -> [UInt8] {
-        let length = [UInt8(bytes.count & 0xFF), UInt8(bytes.count >> 8)]
-        return [0] + length + length.map { ~$0 } + bytes
-    }
-
-    static func checksum(_ bytes: [UInt8]) -> UInt32 {
-        UInt32(unsafe crc32_z(0, bytes, bytes.count))
-    }
-
-    /// The checksum of two pieces in a row, of which the second has `count` bytes.
-    static func checksum(_ first: UInt32, then second: UInt32, count: Int) -> UInt32 {
-        UInt32(crc32_combine(UInt(first), UInt(second), count))
+        let (low, high) = (UInt8(bytes.count & 0xFF), UInt8(bytes.count >> 8))
+        return [0, low, high, ~low, ~high] + bytes
     }
 
     /// Blocks that refer to nothing before them, and end at a byte.
@@ -69,5 +60,21 @@ internal import CDiscoveryZlib
             }
             count = room - Int(unsafe stream.pointee.avail_out)
         }
+    }
+}
+
+/// The CRC-32 of a piece, from which that of any row of pieces follows.
+struct Checksum {
+    private let value: UInt
+    /// What the length of the piece does to the checksum of the bytes before it.
+    private let shift: UInt
+
+    init(of bytes: [UInt8]) {
+        (value, shift) = (unsafe crc32_z(0, bytes, bytes.count), crc32_combine_gen(bytes.count))
+    }
+
+    /// The checksum of some bytes and the piece, if these bytes alone have `first`.
+    func following(_ first: UInt32) -> UInt32 {
+        UInt32(crc32_combine_op(UInt(first), value, shift))
     }
 }

@@ -7,26 +7,31 @@ internal import Synchronization
 /// twenty applications takes no more memory than the twenty answers about one.
 package final class SharedBody: Sendable {
     /// Bytes that are charged to a budget for as long as they live.
-    final class Piece: Sendable {
+    package final class Piece: Sendable {
         let bytes: [UInt8]
-        let deflated = Mutex<Deflated?>(nil)
+        /// That of `bytes`, which a response of many pieces then need not fetch from memory.
+        let count: Int
+        let deflated = AtomicLazyReference<Piece>()
+        /// In a piece of deflate blocks: that of the bytes before compression.
+        let checksum: Checksum?
         private let memory: MemoryBudget?
         /// Memory needed besides the bytes: this object, and the head of the array.
-        private static let overhead = 112
+        private static let overhead = 128
 
-        convenience init(_ contents: Span<UInt8>, in memory: MemoryBudget?) {
+        package convenience init(_ contents: Span<UInt8>, in memory: MemoryBudget?) {
             self.init(taking: Array(copying: contents), in: memory)
         }
 
-        init(taking bytes: [UInt8], in memory: MemoryBudget?) {
-            (self.bytes, self.memory) = (bytes, memory)
-            memory?.charge(bytes.count + Self.overhead)
+        init(taking bytes: [UInt8], checksum: Checksum? = nil, in memory: MemoryBudget?) {
+            (self.bytes, count, self.checksum, self.memory) = (bytes, bytes.count, checksum, memory)
+            memory?.charge(count + Self.overhead)
         }
 
-        deinit { memory?.charge(-bytes.count - Self.overhead) }
+        deinit { memory?.charge(-count - Self.overhead) }
     }
 
-    let pieces: [Piece]
+    /// None is empty.
+    package let pieces: [Piece]
     package let count: Int
     /// How many sockets have not taken all of the body yet; see `UnsentOutput.sharedCount`.
     let readers = Atomic(0)
@@ -60,13 +65,13 @@ package final class SharedBody: Sendable {
         unsafe one.count == other.count && memcmp(one, other, one.count) == 0
     }
 
-    init(pieces: [Piece]) {
-        self.pieces = pieces
-        count = pieces.reduce(0) { $0 + $1.bytes.count }
+    package init(pieces: [Piece]) {
+        var count = 0
+        for index in pieces.indices { count += pieces[index].count }
+        (self.pieces, self.count) = (pieces, count)
     }
 
-    package init(joining bodies: [SharedBody]) {
-        pieces = bodies.flatMap(\.pieces)
-        count = bodies.reduce(0) { $0 + $1.count }
+    package convenience init(joining bodies: [SharedBody]) {
+        self.init(pieces: bodies.flatMap(\.pieces))
     }
 }

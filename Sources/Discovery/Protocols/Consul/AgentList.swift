@@ -24,13 +24,6 @@ enum AgentList: ResponseEncoder {
         }
     }
 
-    /// What an instance adds to a map by ID.
-    private struct Members: InstancePart {
-        let all: [(id: String, bytes: [UInt8])]
-
-        var byteCount: Int { all.reduce(0) { $0 + $1.bytes.capacity + 128 } }
-    }
-
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
@@ -42,7 +35,9 @@ enum AgentList: ResponseEncoder {
             (.catalog(let view), .checks(let scope, _)):
             return try body.respond(from: MachineIndex.self, MachineNames(), of: view) {
                 index, body in
-                write(index.instances.instances(named: scope.node.address), view.latest, to: &body)
+                let own = index.instances.instances(named: scope.node.address)
+                let isAllowed = body.allows(work: own.reduce(0) { $0 + $1.byteCount })
+                return write(isAllowed ? own : [], view.latest, to: &body)
             }
         default: return StatusEncoder().encode(outcome, into: &body)
         }
@@ -51,10 +46,7 @@ enum AgentList: ResponseEncoder {
     private func write(_ instances: [Instance], _ latest: Int64, to body: inout ResponseBody)
         -> ResponseHead
     {
-        let parts = body.parts
-        func entry(_ instance: Instance) -> ConsulEntry? {
-            ConsulInstance.of(instance, in: parts).entry
-        }
+        func entry(_ instance: Instance) -> ConsulEntry? { ConsulEntry(instance) }
         func health(_ instances: [Instance], _ scope: Scope) -> [ServiceHealth] {
             instances.compactMap { each in entry(each).map { ServiceHealth(each, $0, scope) } }
         }
@@ -63,12 +55,12 @@ enum AgentList: ResponseEncoder {
             let service = instances.first { $0.key == key }.flatMap(entry)?.service
             return Self.write(service: service, latest, to: &body)
         case .services(let scope, let filter):
-            return Self.write(mapOf: scope.own(among: instances), on: nil, filter, to: &body) {
+            return Self.write(mapOf: scope.own(among: instances), filter, to: &body) {
                 entry($0).map { [($0.service.id, $0.service.agentValue)] } ?? []
             }
         case .checks(let scope, let filter):
             let own = scope.own(among: instances)
-            return Self.write(mapOf: own, on: scope.node.name, filter, to: &body) {
+            return Self.write(mapOf: own, filter, to: &body) {
                 Self.checks($0, entry($0), scope)
             }
         case .health(let key, let scope, let isText):
@@ -81,30 +73,16 @@ enum AgentList: ResponseEncoder {
         }
     }
 
-    /// `node`: the name that the members show, if they are checks.
     private static func write(
-        mapOf instances: [Instance], on node: String?, _ filter: Filter?,
-        to body: inout ResponseBody, members: (Instance) -> [(String, ConsulValue)]
+        mapOf instances: [Instance], _ filter: Filter?, to body: inout ResponseBody,
+        members: (Instance) -> [(String, ConsulValue)]
     ) -> ResponseHead {
         let sieve = Sieve(filter, instanceCount: instances.count)
-        var byID: [String: [UInt8]] = [:]
-        for instance in instances {
-            let kept = body.parts.part(node, of: instance) {
-                Members(all: members(instance).map { ($0, $1.bytes) })
-            }
-            let admitted = filter.map { _ in members(instance).map { sieve.admits($0.1) } }
-            for (index, (id, bytes)) in kept.all.enumerated() {
-                byID[id] = admitted?[index] ?? true ? bytes : nil
-            }
+        var byID: [String: ConsulValue] = [:]
+        for (id, value) in instances.flatMap(members) {
+            byID[id] = sieve.admits(value) ? value : nil
         }
-        body.bytes.append("{")
-        for (index, (id, bytes)) in byID.sorted(by: { $0.key < $1.key }).enumerated() {
-            body.bytes.append(index > 0 ? "," : "")
-            body.bytes.append(quoted: id.utf8.span)
-            body.bytes.append(":")
-            body.bytes += bytes
-        }
-        body.bytes.append("}")
+        ConsulValue.map(byID).append(to: &body.bytes)
         return sieve.refusal(replacing: &body)
             ?? ResponseHead(status: 200, contentType: ConsulList.contentType)
     }
@@ -139,9 +117,9 @@ enum AgentList: ResponseEncoder {
 struct ServiceHealth {
     private enum Status: Int { case passing, warning, critical, maintenance }
 
-    static let unknown = ConsulValue.record([
-        "AggregatedStatus": .text("critical"), "Service": .null, "Checks": .null,
-    ])
+    static var unknown: ConsulValue {
+        .record(["AggregatedStatus": .text("critical"), "Service": .null, "Checks": .null])
+    }
 
     private let status: Status
     fileprivate let value: ConsulValue

@@ -2,8 +2,8 @@ internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// One check of a service, as its client has defined it.
-struct ConsulCheck: Codable {
-    var id: String
+struct ConsulCheck: JSONRecord {
+    var id = ""
     var name: String?
     var notes: String?
     /// `DeregisterCriticalServiceAfter`, milliseconds.
@@ -11,15 +11,15 @@ struct ConsulCheck: Codable {
     /// The value of `Declarations.checkKey`, and stored there.
     var declaration = ""
     /// Nil for a check that the node holds: it shows its headers to nobody.
-    var headers: [(name: String, value: String)]? = []
+    var headers: JSONMap<String>? = .blank
     /// Where the node holds the check; nil for one that a request has brought.
     var position: Int?
     /// For a TTL check: what its client has reported last; nil: passing, without an output.
     var report: Report?
 
-    struct Report: Codable, Equatable {
-        let status: String
-        let output: String
+    struct Report: JSONRecord {
+        private(set) var status = ""
+        private(set) var output = ""
         /// Until when changes of the output alone have been paid for, seconds since 1970.
         var paidUntil: Int64?
 
@@ -27,11 +27,19 @@ struct ConsulCheck: Codable {
         /// output changes once in this many seconds.
         private static let outputCost: Int64 = 10
 
+        init() {}
+
         init(_ state: Health.State, output: String?) {
             (status, self.output) = (state.name, ConsulCheck.shortened(output ?? ""))
         }
 
         static let passing = Report(.passing, output: nil)
+
+        mutating func map(_ member: inout JSONMembers) {
+            member("output", &output)
+            member("paidUntil", &paidUntil, .sparse)
+            member("status", &status)
+        }
 
         /// This report as the successor of `old`; nil if it is not worth a write.
         func following(_ old: Report, at second: Int64) -> Report? {
@@ -46,7 +54,12 @@ struct ConsulCheck: Codable {
         }
     }
 
-    private enum CodingKeys: CodingKey { case id, name, notes, removeAfter }
+    mutating func map(_ member: inout JSONMembers) {
+        member("id", &id)
+        member("name", &name, .sparse)
+        member("notes", &notes, .sparse)
+        member("removeAfter", &removeAfter, .sparse)
+    }
 
     var isTTL: Bool { declaration.hasPrefix("ttl=") }
 
@@ -93,7 +106,7 @@ extension ConsulCheck {
         probe.check.failures = try Self.count("FailuresBeforeCritical", in: object)
         probe.check.successes = try Self.count("SuccessBeforePassing", in: object)
         probe.check.startsCritical = start == .critical
-        (declaration, headers) = (probe.check.declaration, probe.headers)
+        (declaration, headers) = (probe.check.declaration, JSONMap(probe.headers))
     }
 
     /// Without its initial status, if the check would have had another result since.
@@ -120,17 +133,14 @@ extension ConsulCheck {
 
 /// What entries show of the definition.
 extension ConsulCheck {
-    /// "ttl", "http", "grpc" or "tcp"; empty without a declaration.
-    var type: String {
-        if isTTL { return "ttl" }
-        return probe.map { $0.isHTTP ? "http" : $0.isGRPC ? "grpc" : "tcp" } ?? ""
+    /// `type` is "ttl", "http", "grpc" or "tcp", and empty without a declaration. The durations are
+    /// as Go prints them, and empty for a TTL.
+    var definition: (type: String, interval: String, timeout: String) {
+        if isTTL { return ("ttl", "", "") }
+        guard !declaration.isEmpty, let probe = declared else { return ("", "", "") }
+        let type = probe.isHTTP ? "http" : probe.isGRPC ? "grpc" : "tcp"
+        return (type, Self.text(of: probe.interval), Self.text(of: probe.timeout))
     }
-
-    /// As Go prints durations; empty for a TTL.
-    var interval: String { probe.map { Self.text(of: $0.interval) } ?? "" }
-    var timeout: String { probe.map { Self.text(of: $0.timeout) } ?? "" }
-
-    private var probe: Check? { isTTL ? nil : declared }
 
     private var declared: Check? {
         // An update can declare a target that refers to the instance's address. Any will do here.

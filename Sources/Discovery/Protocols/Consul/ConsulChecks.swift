@@ -158,10 +158,11 @@ struct ConsulChecks {
     private func headers() throws(Rejection) -> [CheckHeader] {
         var headers: [CheckHeader] = []
         for (index, check) in all.enumerated() {
-            for (name, value) in check.headers ?? [] {
-                guard let header = CheckHeader(check: index, name: name, value: value) else {
+            for sent in check.headers?.entries ?? [] {
+                guard let header = CheckHeader(check: index, name: sent.name, value: sent.value)
+                else {
                     throw Rejection(
-                        "Invalid check: the header \(Message.quote(name)) cannot be sent")
+                        "Invalid check: the header \(Message.quote(sent.name)) cannot be sent")
                 }
                 headers.append(header)
             }
@@ -171,14 +172,23 @@ struct ConsulChecks {
 }
 
 /// A check that nobody runs. It has the status that `catalog/register` has given it.
-struct FixedCheck: Codable {
-    let id: String
-    let name: String
+struct FixedCheck: JSONRecord {
+    var id = ""
+    var name = ""
     var status = Health.State.critical.name
     var notes = ""
     var output = ""
     /// Only a mirrored copy holds the checks of its machine itself.
     var isOfMachine: Bool?
+
+    mutating func map(_ member: inout JSONMembers) {
+        member("id", &id)
+        member("isOfMachine", &isOfMachine, .sparse)
+        member("name", &name)
+        member("notes", &notes)
+        member("output", &output)
+        member("status", &status)
+    }
 }
 
 extension FixedCheck {

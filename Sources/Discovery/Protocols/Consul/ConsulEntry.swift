@@ -2,16 +2,17 @@ internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// An instance as Consul lists it: a node, a service on it, and the checks of both.
 struct ConsulEntry {
-    struct TaggedAddress: Codable {
-        let address: String
-        let port: UInt16
+    struct TaggedAddress: JSONRecord {
+        var address = ""
+        var port: UInt16 = 0
 
-        enum CodingKeys: String, CodingKey {
-            case address = "Address"
-            case port = "Port"
+        mutating func map(_ member: inout JSONMembers) {
+            member("Address", &address)
+            member("Port", &port)
         }
     }
 
@@ -64,7 +65,9 @@ struct ConsulEntry {
 
 extension ConsulEntry {
     /// Nil for an instance without host and port, unless Consul's client has registered it so.
-    init?(_ instance: Instance, _ facts: InstanceFacts, weight: Int64) {
+    /// `weight`: nil for that which its client has sent.
+    init?(_ instance: Instance, weight: Int64? = nil) {
+        let (facts, weight) = (InstanceFacts(instance), weight ?? instance.sentWeight)
         if let record = ConsulRecord.of(instance) {
             self.init(instance, facts, record, weight: weight)
         } else if let main = facts.addresses.best(for: .any) {

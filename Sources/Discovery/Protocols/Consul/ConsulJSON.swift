@@ -27,6 +27,7 @@ extension ConsulValue {
         case .list(let items): .list(items.first?.type ?? .text)
         case .map(let members): .map(members.first?.value.type ?? .text)
         case .record(let fields): .record(fields.mapValues(\.type))
+        case .unread(let object): ConsulValue.record(object.members).type
         }
     }
 
@@ -34,17 +35,6 @@ extension ConsulValue {
         var bytes: [UInt8] = []
         append(to: &bytes)
         return bytes
-    }
-
-    /// Roughly the memory of the tree.
-    var byteCount: Int {
-        switch self {
-        case .text(let text): 64 + text.utf8.count
-        case .list(let items): items.reduce(96) { $0 + $1.byteCount }
-        case .map(let members), .record(let members):
-            members.reduce(128) { $0 + 48 + $1.value.byteCount }
-        case .integer, .boolean, .null: 32
-        }
     }
 
     var digest: UInt64 {
@@ -57,7 +47,7 @@ extension ConsulValue {
         switch self {
         case .null: out.append("null")
         case .boolean(let flag): out.append(flag ? "true" : "false")
-        case .integer(let integer): out.append(String(integer))
+        case .integer(let integer): out.append(number: integer)
         case .text(let text): out.append(quoted: text.utf8.span)
         case .list(let items):
             out.append("[")
@@ -75,6 +65,7 @@ extension ConsulValue {
                 member.value.append(to: &out)
             }
             out.append("}")
+        case .unread(let object): ConsulValue.record(object.members).append(to: &out)
         }
     }
 }

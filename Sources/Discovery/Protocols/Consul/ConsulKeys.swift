@@ -5,13 +5,10 @@ internal import DiscoveryWire
 struct ConsulKeys {
     private let names: [String]
     private let nested: [String: ConsulKeys]
-    /// The names by `ConsulObject.folded`.
-    private let known: [String: String]
 
     private init(_ plain: String, _ nested: [String: ConsulKeys] = [:]) {
         names = plain.split(separator: " ").map(String.init) + nested.keys
         self.nested = nested
-        known = Dictionary(names.map { (ConsulObject.folded($0), $0) }) { $1 }
     }
 
     private static let tenancy = "Namespace Partition PeerName Token CreateIndex ModifyIndex"
@@ -51,7 +48,8 @@ struct ConsulKeys {
         var found: [String] = []
         for member in tree.members where found.count < 4 {
             let prefix = path.isEmpty ? "" : path + "."
-            if let name = known[ConsulObject.folded(member.name)] {
+            let sent = member.name
+            if let name = names.first(where: { ConsulObject.isSpelling(sent, of: $0.utf8.span) }) {
                 found += nested[name]?.unknown(in: member.value, at: prefix + name) ?? []
             } else if ConsulObject.isSet(member.value) {
                 let meant = Spelling.nearest(to: member.name, among: names)

@@ -2,34 +2,18 @@ internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryWire
 
-/// A list of Consul's about a whole env. `isReusable` is false if its filter took too much work.
-protocol ConsulCatalogList: MaterializedList where Form == ConsulList {
-    associatedtype Key: Comparable, Sendable
-
-    static var brackets: (start: String, end: String) { get }
-    var items: EncodedList<Key> { get set }
-    /// All in the zones that the query is about, listed or not.
-    var instanceCount: Int { get }
-    /// See `ConsulList.Summary`.
-    var isBlank: Bool { get }
-    /// A hash of what moves the index, although the response does not show it.
-    func unshownDigest(in view: CatalogView) -> UInt64
-}
-
 /// The responses that are made from a catalog.
 extension ConsulList {
     func encode(_ view: CatalogView, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
-        if kind == .services { return try respond(from: ServiceNames.self, view, to: &body) }
-        if kind == .state || kind == .nodes {
-            return try respond(from: MachineList.self, view, to: &body)
-        }
+        if kind == .services { return try respondWithNames(view, to: &body) }
+        if kind == .state || kind == .nodes { return try respondWithMachines(view, to: &body) }
         let names = MachineNames(zone: isOnlyZone ? zone : nil)
         return try body.respond(from: MachineIndex.self, names, of: view) { index, body in
             let count = index.instances.count
             if let head = refuseUnknownZone(instanceCount: count, to: &body) { return head }
-            guard let machine = index.body(for: self, in: body.parts) else {
+            guard let machine = index.body(for: self) else {
                 return Sieve.refuse(replacing: &body)
             }
             body.bytes += machine.bytes
@@ -37,20 +21,45 @@ extension ConsulList {
         }
     }
 
-    private func respond<List: ConsulCatalogList>(
-        from type: List.Type, _ view: CatalogView, to body: inout ResponseBody
-    ) throws(MemoryShortage) -> ResponseHead {
-        try body.respond(from: type, self, of: view) { list, body throws(MemoryShortage) in
+    /// Spring Boot Admin and APISIX read the instances of a service only when this index moves.
+    private func respondWithNames(_ view: CatalogView, to body: inout ResponseBody)
+        throws(MemoryShortage) -> ResponseHead
+    {
+        try body.respond(from: ServiceNames.self, self, of: view) {
+            list, body throws(MemoryShortage) in
             if let head = refuseUnknownZone(instanceCount: list.instanceCount, to: &body) {
                 return head
             }
             guard list.isReusable else { return Sieve.refuse(replacing: &body) }
-            body.bytes.append(List.brackets.start)
-            try list.items.append(to: &body)
-            body.bytes.append(List.brackets.end)
-            let digest = list.items.digest() ^ list.unshownDigest(in: view)
-            let summary = Summary(digest: digest, isBlank: list.isBlank)
+            body.bytes.append("{")
+            let digest = try list.items.append(to: &body) ^ list.places ^ view.schedulesDigest
+            body.bytes.append("}")
+            let summary = Summary(digest: digest, isBlank: list.items.count == 0)
             return head(summary, view.latest, view.audience)
+        }
+    }
+
+    private func respondWithMachines(_ view: CatalogView, to body: inout ResponseBody)
+        throws(MemoryShortage) -> ResponseHead
+    {
+        try body.respond(from: MachineList.self, unfiltered, of: view) {
+            list, body throws(MemoryShortage) in
+            if let head = refuseUnknownZone(instanceCount: list.instanceCount, to: &body) {
+                return head
+            }
+            // A filter reads bytes in an eighth of the time that encoding them takes.
+            guard filter == nil || body.allows(work: list.items.encodedBytes / 8) else {
+                return ResponseHead(status: 503, contentType: ResponseHead.text)
+            }
+            let sieve = Sieve(filter, instanceCount: list.instanceCount)
+            body.bytes.append("[")
+            let (digest, shown) = try sieve.append(&list.items, to: &body)
+            body.bytes.append("]")
+            // Fabio reads the instances of a service only when the index of the checks moves.
+            let summary = Summary(
+                digest: digest ^ (kind == .state ? view.schedulesDigest : 0),
+                isBlank: shown.keys.allSatisfy(list.isUnused))
+            return sieve.refusal(replacing: &body) ?? head(summary, view.latest, view.audience)
         }
     }
 

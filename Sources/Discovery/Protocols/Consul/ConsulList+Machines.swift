@@ -54,10 +54,10 @@ struct MachineIndex: MaterializedList {
         }
     }
 
-    mutating func body(for list: ConsulList, in parts: PartCache) -> MachineBody? {
+    mutating func body(for list: ConsulList) -> MachineBody? {
         if let known = bodies[list] { return known }
         let index = list.isForPeer ? InstanceIndex(form) : instances
-        guard let body = list.writeNode(index, in: parts) else { return nil }
+        guard let body = list.writeNode(index) else { return nil }
         if bodyBytes > Self.bodyBytesMax { (bodies, bodyBytes) = ([:], 0) }
         bodies[list] = body
         bodyBytes += Self.byteCount(of: body, for: list)
@@ -72,9 +72,9 @@ struct MachineIndex: MaterializedList {
 /// The lists that are about one of Consul's nodes.
 extension ConsulList {
     /// One node, with its services or with all its checks. Nil if the filter takes too much work.
-    func writeNode(_ index: InstanceIndex<MachineNames>, in parts: PartCache) -> MachineBody? {
+    func writeNode(_ index: InstanceIndex<MachineNames>) -> MachineBody? {
         let sieve = Sieve(filter, instanceCount: index.count)
-        let (host, row, entries) = machine(in: index, parts)
+        let (host, row, entries) = machine(in: index)
         let services = entries.filter { sieve.admits($0.service.value) }.map(\.service)
         let node = row.map { $0.node.value(in: $0.zone) }
         var out: [UInt8] = []
@@ -103,7 +103,7 @@ extension ConsulList {
 
     /// A machine has what it has registered, and what is at its address. Of machines with one name,
     /// that in the node's zone is meant.
-    private func machine(in index: InstanceIndex<MachineNames>, _ parts: PartCache) -> (
+    private func machine(in index: InstanceIndex<MachineNames>) -> (
         host: String, MachineTable.Row?, [ConsulEntry]
     ) {
         let named = index.instances(named: name).filter {
@@ -121,9 +121,9 @@ extension ConsulList {
         let zoneName = String(decoding: zone, as: UTF8.self)
         var (table, entries) = (MachineTable(), [ConsulEntry]())
         for instance in all where instance.zone == zone {
-            guard let (part, decoded) = part(of: instance, in: parts) else { continue }
+            guard let (part, entry) = part(of: instance) else { continue }
             table.add(part)
-            if let entry = decoded?.entry { entries.append(entry) }
+            if let entry { entries.append(entry) }
         }
         if let agent { table.add(MachineTable.Part(agent: agent, in: zoneName)) }
         let rows = table.rows

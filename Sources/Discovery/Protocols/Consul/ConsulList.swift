@@ -71,10 +71,11 @@ struct ConsulList: ResponseEncoder, ListForm {
     private func encode(_ view: AppView, _ audience: Int, into body: inout ResponseBody)
         throws(MemoryShortage) -> ResponseHead
     {
-        let instances = chosen(from: view, body.parts)
+        let instances = chosen(from: view)
         if let head = refuseUnknownZone(instanceCount: instances.count, to: &body) { return head }
         let sieve = Sieve(filter, instanceCount: instances.count)
-        let summary = kind == .keys ? Summary() : try writeService(instances, sieve, to: &body)
+        let summary =
+            kind == .keys ? Summary() : try write(instances, of: view.app, sieve, to: &body)
         return sieve.refusal(replacing: &body) ?? head(summary, view.latest, audience)
     }
 
@@ -98,75 +99,112 @@ struct ConsulList: ResponseEncoder, ListForm {
     }
 
     /// Critical instances are listed with the zones in use, as Consul lists them with its own.
-    private func chosen(from view: AppView, _ parts: PartCache) -> [(Instance, Int64)] {
-        let all = view.zones.flatMap(\.rows).map(\.instance)
-        if isOnlyZone { return all.filter { $0.zone == zone }.map { ($0, $0.reducedWeight) } }
-        let used = view.balanced(for: zone, isReduced: true) {
-            $0.isFromConsul || ConsulInstance.of($0, in: parts).entry != nil
-        }.rows
-        let zones = Set(used.lazy.map(\.instance.zone)).union([zone])
-        return used.map { ($0.instance, $0.weight) }
-            + all.filter { $0.status != .up && zones.contains($0.zone) }.map {
-                ($0, $0.reducedWeight)
+    private func chosen(from view: AppView) -> [(Instance, Int64)] {
+        if isOnlyZone {
+            return view.zones.filter { $0.name == zone }.flatMap(\.rows)
+                .map { ($0.instance, $0.instance.reducedWeight) }
+        }
+        let used = view.balanced(for: zone, isReduced: true, where: \.hasEntry).rows
+        var (chosen, zones) = (used.map { ($0.instance, $0.weight) }, [zone])
+        for (instance, _) in chosen where !zones.contains(where: instance.isIn) {
+            zones.append(instance.zone)
+        }
+        for each in view.zones where zones.contains(each.name) {
+            for row in each.rows where row.instance.status != .up {
+                chosen.append((row.instance, row.instance.reducedWeight))
             }
+        }
+        return chosen
     }
 
-    private func writeService(
-        _ instances: [(Instance, Int64)], _ sieve: Sieve, to body: inout ResponseBody
-    )
-        throws(MemoryShortage) -> Summary
-    {
+    /// By node and ID, as in Consul.
+    private struct Order: Comparable {
+        let node: String
+        let id: String
+
+        static func < (one: Order, other: Order) -> Bool {
+            (one.node, one.id) < (other.node, other.id)
+        }
+    }
+
+    private func write(
+        _ instances: [(Instance, Int64)], of app: AppKey, _ sieve: Sieve,
+        to body: inout ResponseBody
+    ) throws(MemoryShortage) -> Summary {
         // A divisor would come and go with the steps of a warm-up, and change all weights.
         let isShaped = instances.contains { $0.0.shapedWeight?.reduced != nil }
-        let divisor = isShaped ? 1 : ConsulWeights.divisor(of: instances.lazy.map(\.1))
+        let divisor = isShaped ? 1 : ConsulWeights.divisor(of: instances.map(\.1))
         let isSteered = isShaped || instances.contains { $0.1 != $0.0.ownWeight }
         // Without `Meta`, Spring takes 1 and kratos 100. Among Consul's own services that is as in
         // Consul, but beside the weight of another protocol it would change the shares.
         let isMixed =
-            instances.contains { !$0.0.isFromConsul }
-            && instances.contains { $0.0.shown.value(for: "weight") != nil }
-        let (parts, showsWeight) = (body.parts, kind == .health && (isSteered || isMixed))
-        let rows = instances.compactMap { instance, weight in
-            listed(instance, in: parts).map { (instance: instance, decoded: $0, weight: weight) }
+            instances.contains { $0.0.hasWeight } && instances.contains { !$0.0.isFromConsul }
+        let showsWeight = kind == .health && (isSteered || isMixed)
+        let common = UInt64(truncatingIfNeeded: showsWeight ? -divisor : divisor)
+        let rows = instances.map {
+            ListRow($0, variant: ByteHash.join(UInt64(truncatingIfNeeded: $1), common))
         }
-        .filter { admits(service: $0.decoded) }
-        .sorted { $0.decoded.precedes($1.decoded) }
-        var summary = Summary()
+        var items = try body.items(of: rows, in: app, as: unfiltered) { index in
+            let (instance, weight) = instances[index]
+            return item(of: instance, weight: weight / divisor, inMeta: showsWeight ? weight : nil)
+        }
         body.bytes.append("[")
-        for (instance, decoded, weight) in rows {
-            let item = ServiceItem(
-                kind: kind, weight: weight / divisor, metaWeight: showsWeight ? weight : nil)
-            let admitted = filter.map { _ in
-                item.values(of: instance, decoded, in: parts).all.map { sieve.admits($0) }
-            }
-            if admitted?.contains(true) == false { continue }
-            for (index, each) in item.bytes(of: instance, decoded, in: parts).all.enumerated()
-            where admitted?[index] ?? true {
-                if !exchange(&summary.isBlank, with: false) { body.bytes.append(",") }
-                summary.digest = ByteHash.join(summary.digest, each.digest)
-                try body.append(item: each.bytes)
+        let (digest, shown) = try sieve.append(&items, to: &body)
+        body.bytes.append("]")
+        return Summary(digest: digest, isBlank: shown.count == 0)
+    }
+
+    /// Spring and kratos read the weight from `Meta`.
+    private func item(of instance: Instance, weight: Int64, inMeta metaWeight: Int64?)
+        -> (order: Order, bytes: [UInt8])?
+    {
+        guard var entry = entry(of: instance, weight: weight), admits(service: entry) else {
+            return nil
+        }
+        if let metaWeight {
+            (entry.service.meta["weight"], entry.service.hasMeta) = ("\(metaWeight)", true)
+        }
+        let values =
+            kind == .checks
+            ? entry.checkValues : [kind == .health ? entry.healthValue : entry.catalogValue]
+        let bytes = Array(values.map(\.bytes).joined(separator: ",".utf8))
+        return (Order(node: entry.node.name, id: entry.service.id), bytes)
+    }
+
+    /// The form of the list from which every filter selects.
+    var unfiltered: ConsulList {
+        var all = self
+        (all.filter, all.isZoneUnknown) = (nil, false)
+        return all
+    }
+
+    /// False if no list has the instance, or if it lacks a tag of the query. Instances that an
+    /// operator keeps out are in no list, and waiting ones only where Consul's own state makes them
+    /// wait: some clients call critical instances.
+    func lists(_ instance: Instance) -> Bool {
+        guard !isForPeer, instance.hasEntry, hasTags(instance) else { return false }
+        return instance.availability.causes.allSatisfy { cause in
+            switch cause {
+            case .client: ConsulChecks(of: instance).status == .waiting
+            case .maintenance, .crash, .check, .machine: true
+            case .drain, .evacuation, .split, .override, .superseded: false
             }
         }
-        body.bytes.append("]")
-        return summary
     }
 
-    /// Nil if no list has the instance, or if it lacks a tag of the query.
-    func listed(_ instance: Instance, in parts: PartCache) -> ConsulInstance? {
-        let decoded = ConsulInstance.of(instance, in: parts)
-        guard decoded.isListed, !isForPeer else { return nil }
-        return tags.allSatisfy(decoded.lowercaseTags.contains) ? decoded : nil
+    /// Nil unless the query `lists` the instance. `weight`: nil for that which its client has sent.
+    func entry(of instance: Instance, weight: Int64? = nil) -> ConsulEntry? {
+        lists(instance) ? ConsulEntry(instance, weight: weight) : nil
     }
 
-    func admits(service decoded: ConsulInstance) -> Bool {
-        (state == nil || decoded.isPassing)
-            && (!isForConnect || decoded.entry?.service.isConnectNative == true)
-            && (nodeMeta.isEmpty || decoded.entry.map { admits($0.node) } == true)
+    func admits(service entry: ConsulEntry) -> Bool {
+        (state == nil || entry.isPassing) && (!isForConnect || entry.service.isConnectNative)
+            && admits(entry.node)
     }
 
     func admits(_ node: ConsulNode) -> Bool { nodeMeta.allSatisfy { node.meta?[$0[0]] == $0[1] } }
 
-    func hasTags(_ facts: InstanceFacts) -> Bool {
-        tags.isEmpty || tags.isSubset(of: facts.tags.map { $0.lowercased() })
+    func hasTags(_ instance: Instance) -> Bool {
+        tags.isEmpty || tags.isSubset(of: InstanceFacts.tags(of: instance).map { $0.lowercased() })
     }
 }

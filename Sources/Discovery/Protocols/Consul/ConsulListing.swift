@@ -1,5 +1,4 @@
 package import DiscoveryCore
-package import DiscoveryProtocolKit
 
 /// What DNS under `consul` needs to give the instances and weights of Consul's HTTP API.
 package struct ConsulListing: Sendable {
@@ -11,16 +10,16 @@ package struct ConsulListing: Sendable {
     /// Whether `weight` may differ from the passing one.
     package var hasWarningWeight: Bool { warned?.warningWeight != nil }
 
-    package init(_ instance: Instance, _ facts: InstanceFacts) {
+    package init(_ instance: Instance) {
         let content = instance.shown
-        isListed = instance.hasEntry(facts)
+        isListed = instance.hasEntry
         let mayWarn =
             instance.conditions.health?.state == .warning
             || instance.conditions.machine != nil
             || [ConsulChecks.reportsKey, ConsulChecks.fixedKey].contains {
                 content.value(for: $0) != nil
             }
-        let warns = mayWarn && ConsulEntry(instance, facts, weight: 1)?.isPassing == false
+        let warns = mayWarn && ConsulEntry(instance)?.isPassing == false
         warned = warns ? ConsulRecord.of(instance) : nil
     }
 

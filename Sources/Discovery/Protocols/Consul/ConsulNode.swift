@@ -2,11 +2,12 @@ internal import DiscoveryCore
 internal import DiscoveryFilter
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// A machine as Consul's clients see it. Its records and services store this form.
-struct ConsulNode: Codable, Hashable {
-    var name: String
-    var address: String
+struct ConsulNode: JSONRecord, Hashable {
+    var name = ""
+    var address = ""
     var id: String?
     var meta: [String: String]?
     var taggedAddresses: [String: String]?
@@ -15,16 +16,23 @@ struct ConsulNode: Codable, Hashable {
     /// An IP address of the machine, in case `address` is a name. Not stored.
     var otherAddress: String?
 
-    private enum CodingKeys: CodingKey { case name, address, id, meta, taggedAddresses, isExternal }
-
     /// The dummy address of RFC 7600, for a machine of which no IP address is known.
     private static let dummyAddress = "192.0.0.8"
 
     /// The metadata key in a machine record.
     static let key = "discovery.consul.node"
 
-    init(name: String, address: String) { (self.name, self.address) = (name, address) }
+    mutating func map(_ member: inout JSONMembers) {
+        member("address", &address)
+        member("id", &id, .sparse)
+        member("isExternal", &isExternal, .sparse)
+        member("meta", &meta, .sparse)
+        member("name", &name)
+        member("taggedAddresses", &taggedAddresses, .sparse)
+    }
+}
 
+extension ConsulNode {
     /// Nil unless the instance is a machine record, or a node of the registry.
     init?(of instance: Instance) {
         if instance.key.isOfMachine {
@@ -44,12 +52,13 @@ struct ConsulNode: Codable, Hashable {
     /// The same on all nodes.
     func uuid(in zone: String) -> String {
         if let id { return id }
-        var digits = ["a", "b"].flatMap { salt in
+        var digits: [UInt8] = []
+        for salt in ["a", "b"] {
             let hex = String(ByteHash.common.wide("\(salt)\(zone)\n\(name)".utf8.span), radix: 16)
-            return repeatElement("0", count: 16 - hex.count) + Array(hex)
+            digits += repeatElement(UInt8(ascii: "0"), count: 16 - hex.utf8.count) + Array(hex.utf8)
         }
-        for position in [20, 16, 12, 8] { digits.insert("-", at: position) }
-        return String(digits)
+        for position in [20, 16, 12, 8] { digits.insert(UInt8(ascii: "-"), at: position) }
+        return String(decoding: digits, as: UTF8.self)
     }
 
     func value(in zone: String) -> ConsulValue {
@@ -72,10 +81,15 @@ extension Instance {
     var zone: [UInt8] { Array(key.packed[key.zone.range]) }
     var isFromConsul: Bool { shown.value(for: ConsulRecord.key) != nil }
 
+    func isIn(zone: [UInt8]) -> Bool {
+        let packed = key.packed
+        return zone.holdsSame(as: packed.span.extracting(key.zone.range))
+    }
+
     /// A hash of its name, its addresses, and which of them is the main address.
     var placeDigest: UInt64 {
         let name = key.packed
-        var (digest, addresses) = (ByteHash.common.wide(name.span), content.unpacked.addrs)
+        var (digest, addresses) = (ByteHash.common.wide(name.span), content.addresses)
         if addresses.count > 1, let main = InstanceAddresses(of: shown).best(for: .any) {
             addresses.append(Array(main.url.utf8))
         }
@@ -89,7 +103,7 @@ extension Instance {
     var sentWeight: Int64 { ownWeight / ConsulWeights.divisor(of: [ownWeight]) }
 
     /// Whether Consul's clients can be told where it is.
-    func hasEntry(_ facts: InstanceFacts) -> Bool { isFromConsul || !facts.addresses.all.isEmpty }
+    var hasEntry: Bool { InstanceAddresses.exist(in: content) || isFromConsul }
 
     /// Whether a client of Consul has registered it for this host, or from it.
     func isRegistered(at host: String) -> Bool {

@@ -6,7 +6,7 @@ internal import DiscoveryWire
 /// A JSON object as Consul reads it: keys match in any case and with or without underscores, and
 /// null is absent.
 struct ConsulObject {
-    private let members: [String: JSONTree]
+    private let members: [JSONTree.Member]
     /// Where the object is in the body, such as `Checks[1]`; empty for the body itself.
     let path: String
 
@@ -21,13 +21,31 @@ struct ConsulObject {
         guard let all = tree.membersIfAny else {
             throw Self.wrong(path.isEmpty ? "the body" : path, "an object", tree)
         }
-        let pairs = all.filter { $0.value != .null }.map { (Self.folded($0.name), $0.value) }
-        (members, self.path) = (Dictionary(pairs) { $1 }, path)
+        (members, self.path) = (all, path)
     }
 
-    static func folded(_ key: String) -> String {
-        let lower = key.lowercased()
-        return lower.utf8.contains(UInt8(ascii: "_")) ? lower.filter { $0 != "_" } : lower
+    /// Of several spellings of a key, the last counts.
+    private subscript(key: String) -> JSONTree? {
+        let wanted = key.utf8.span
+        for index in members.indices.reversed()
+        where Self.isSpelling(members[index].name, of: wanted) {
+            if case .null = members[index].value { continue }
+            return members[index].value
+        }
+        return nil
+    }
+
+    /// `key` has only letters and digits of ASCII.
+    static func isSpelling(_ name: String, of key: Span<UInt8>) -> Bool {
+        let name = name.utf8.span
+        var matched = 0
+        for index in name.indices where name[index] != UInt8(ascii: "_") {
+            guard matched < key.count, name[index] >= 0x20,
+                name[index] | 0x20 == key[matched] | 0x20
+            else { return false }
+            matched += 1
+        }
+        return matched == key.count
     }
 
     func path(of key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
@@ -39,17 +57,15 @@ struct ConsulObject {
     private func read<Value>(_ key: String, _ kind: String, _ convert: (JSONTree) -> Value?)
         throws(Rejection) -> Value?
     {
-        guard let tree = members[Self.folded(key)] else { return nil }
+        guard let tree = self[key] else { return nil }
         guard let value = convert(tree) else { throw Self.wrong(path(of: key), kind, tree) }
         return value
     }
 
     /// Whether the key has a value other than the zero value of its type.
-    func has(_ key: String) -> Bool {
-        members[Self.folded(key)].map(Self.isSet) ?? false
-    }
+    func has(_ key: String) -> Bool { self[key].map(Self.isSet) ?? false }
 
-    var isEmpty: Bool { !members.values.contains(where: Self.isSet) }
+    var isEmpty: Bool { !members.contains { Self.isSet($0.value) } }
 
     static func isSet(_ tree: JSONTree) -> Bool {
         switch tree {
@@ -57,7 +73,8 @@ struct ConsulObject {
         // `Connect` asks for a sidecar with an empty object.
         case .object(let members):
             members.contains {
-                isSet($0.value) || (folded($0.name) == "sidecarservice" && $0.value != .null)
+                isSet($0.value)
+                    || (isSpelling($0.name, of: "SidecarService".utf8.span) && $0.value != .null)
             }
         default: true
         }
@@ -118,7 +135,7 @@ struct ConsulObject {
     }
 
     func object(_ key: String) throws(Rejection) -> ConsulObject? {
-        try members[Self.folded(key)].map { tree throws(Rejection) in
+        try self[key].map { tree throws(Rejection) in
             try ConsulObject(tree, at: path(of: key))
         }
     }

@@ -115,7 +115,7 @@ struct ConsulRead {
             let meant = found.app ?? found.lastAdmitted ?? app
             // An app that merely has the last label as its name must not empty a template.
             return .lookup(.instances(of: app)) { named, batch in
-                named.instances.contains { list.hasTags(InstanceFacts($0)) }
+                named.instances.contains(where: list.hasTags)
                     ? read(app, absent: app, encoders)
                     : dotted.read(found, absent: meant, &batch, encoders)
             }

@@ -122,7 +122,7 @@ extension ListedCheck {
     /// `found`: what the node holds against the check.
     fileprivate init(_ check: ConsulCheck, _ found: Health?) {
         self.init(id: check.id, name: check.name ?? "", notes: check.notes ?? "")
-        (type, interval, timeout) = (check.type, check.interval, check.timeout)
+        (type, interval, timeout) = check.definition
         // `?passing` leaves warnings out, but the node warns so as to take nobody out. To Consul
         // only status 429 is a warning.
         let countsAsPassing = found?.state == .warning && found?.reason.isOverload != true

@@ -13,7 +13,7 @@ struct MachineTable {
     }
 
     /// What one instance says of its machine.
-    struct Part: InstancePart {
+    struct Part {
         /// Whose description of the machine counts.
         fileprivate enum Claim { case none, service, description }
 
@@ -26,7 +26,7 @@ struct MachineTable {
         fileprivate var serviceDigest: UInt64 = 0
 
         var name: Name { Name(node: node.name, zone: zone) }
-        var byteCount: Int { 400 + checks.count * 300 + (node.meta?.count ?? 0) * 100 }
+        var byteCount: Int { 250 + checks.count * 300 + (node.meta?.count ?? 0) * 100 }
     }
 
     struct Row {

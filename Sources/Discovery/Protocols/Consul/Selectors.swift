@@ -64,6 +64,19 @@ final class Sieve {
         return !isOverworked && filter.matches(value(), steps: &steps, stepsMax: stepsMax)
     }
 
+    /// Appends the objects that pass. An item may have several, with commas between them.
+    func append<Key>(_ list: inout EncodedList<Key>, to body: inout ResponseBody)
+        throws(MemoryShortage) -> (digest: UInt64, shown: EncodedList<Key>)
+    {
+        if filter == nil { return (try list.append(to: &body), list) }
+        var shown = try list.selecting(for: &body) { item in
+            let all = EncodedObject.split(item)
+            let admitted = all.filter { admits(.unread(EncodedObject(bytes: $0))) }
+            return admitted.count == all.count ? item : .init(admitted.joined(separator: ",".utf8))
+        }
+        return (try shown.append(to: &body), shown)
+    }
+
     /// Replaces the body if the limit was passed: a part of a list would look like the whole.
     func refusal(replacing body: inout ResponseBody) -> ResponseHead? {
         isOverworked ? Self.refuse(replacing: &body) : nil

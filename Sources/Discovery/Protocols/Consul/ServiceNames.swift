@@ -4,7 +4,7 @@ internal import DiscoveryProtocolKit
 
 /// `catalog/services`: the name of each service, with the tags of all its instances. The service
 /// `consul` is left out, because a proxy such as Traefik could otherwise expose the nodes.
-struct ServiceNames: ConsulCatalogList {
+struct ServiceNames: MaterializedList {
     /// Ordered as a string, but two spellings of the same letters are two texts.
     struct Text: Hashable, Comparable {
         let value: String
@@ -34,26 +34,22 @@ struct ServiceNames: ConsulCatalogList {
         }
     }
 
-    static let brackets = (start: "{", end: "}")
-
     private let form: ConsulList
     var items = EncodedList<Key>()
+    /// All in the zones that the query is about, listed or not.
     private(set) var instanceCount = 0
+    /// False if the filter has taken too much work.
     private(set) var isReusable = true
     /// How often the listed instances have each item.
     private var counts: [Key: Int] = [:]
     /// The exclusive or of the `placeDigest` of the listed instances.
-    private var places: UInt64 = 0
+    private(set) var places: UInt64 = 0
     private var textBytes = 0
     private var work = FilterWork<ListedKey>()
 
     init(_ form: ConsulList) { self.form = form }
 
-    var isBlank: Bool { counts.isEmpty }
     var byteCount: Int { items.byteCount + counts.count * 100 + textBytes + work.byteCount }
-
-    /// Spring Boot Admin and APISIX read the instances of a service only when this index moves.
-    func unshownDigest(in view: CatalogView) -> UInt64 { places ^ view.schedulesDigest }
 
     mutating func apply(_ diff: CatalogDiff, leadingTo view: CatalogView, in memory: ListMemory)
         throws(MemoryShortage)
@@ -64,26 +60,26 @@ struct ServiceNames: ConsulCatalogList {
         }
         let sieve = Sieve(form.filter, instanceCount: instanceCount)
         sieve.add(steps: work.total)
-        let (form, parts) = (form, memory.parts)
+        let form = form
         for app in diff.apps where !sieve.isOverworked {
             let name = Text(
                 value: String(decoding: app.key.packed[app.key.appid.range], as: UTF8.self))
             var differences: [Key.Place: Int] = [:]
             var moved: UInt64 = 0
-            func count(_ listed: ConsulInstance?, by difference: Int) {
-                guard let listed, let tags = listed.entry?.service.tags else { return }
-                moved ^= listed.placeDigest
+            func count(_ instance: Instance?, _ tags: [String]?, by difference: Int) {
+                guard let instance, let tags else { return }
+                moved ^= instance.placeDigest
                 differences[.start, default: 0] += difference
                 differences[.end, default: 0] += difference
                 for tag in tags { differences[.tag(Text(value: tag)), default: 0] += difference }
             }
             for change in app.changes where form.isInZone(change.key) {
                 // The filter has judged the old instance within its limit before.
-                count(form.named(change.old, in: parts) { $0.matches($1) }, by: -1)
+                count(change.old, form.tags(of: change.old) { $0.matches($1) }, by: -1)
                 let new = work.measure(ListedKey(change.key), sieve) {
-                    form.named(change.new, in: parts) { sieve.admits($1) }
+                    form.tags(of: change.new) { sieve.admits($1) }
                 }
-                count(new, by: 1)
+                count(change.new, new, by: 1)
             }
             places ^= moved
             for (place, difference) in differences.sorted(by: { $0.key < $1.key }) {
@@ -112,15 +108,43 @@ struct ServiceNames: ConsulCatalogList {
 
 extension ConsulList {
     /// Nil if the query leaves the instance out.
-    fileprivate func named(
-        _ instance: Instance?, in parts: PartCache, matches: (Filter, ConsulValue) -> Bool
-    ) -> ConsulInstance? {
-        guard let instance, !instance.key.isOfNode, let decoded = listed(instance, in: parts),
-            admits(service: decoded)
+    fileprivate func tags(of instance: Instance?, matches: (Filter, ConsulValue) -> Bool)
+        -> [String]?
+    {
+        guard let instance, !instance.key.isOfNode, lists(instance) else { return nil }
+        let row = CatalogRow(instance)
+        let needsEntry = !nodeMeta.isEmpty || !InstanceAddresses.exist(in: instance.content)
+        guard !needsEntry || row.entry.map(admits(service:)) == true,
+            filter.map({ matches($0, .unread(row)) }) ?? true
         else { return nil }
-        guard let filter else { return decoded }
-        let item = ServiceItem(kind: .catalog, weight: instance.sentWeight)
-        let values = item.values(of: instance, decoded, in: parts).all
-        return values.allSatisfy { matches(filter, $0) } ? decoded : nil
+        return row.tags
+    }
+}
+
+/// An instance in the form of `catalog/service`. Most filters need only a small part of that.
+private final class CatalogRow: UnreadObject {
+    private let instance: Instance
+    private(set) lazy var tags = InstanceFacts.tags(of: instance)
+    private(set) lazy var entry = ConsulEntry(instance)
+    private(set) lazy var members = entry?.catalogValue.members ?? [:]
+    private var fields: [String: ConsulValue] = [:]
+
+    init(_ instance: Instance) { self.instance = instance }
+
+    func field(_ name: String) -> ConsulValue {
+        let value = fields[name] ?? makeField(name)
+        fields[name] = value
+        return value
+    }
+
+    private func makeField(_ name: String) -> ConsulValue {
+        let key = instance.key
+        return switch name {
+        case "ServiceName": .text(String(decoding: key.packed[key.appid.range], as: UTF8.self))
+        case "ServiceTags": .texts(tags)
+        case "ServiceMeta": .texts(entry?.service.meta ?? [:])
+        case "NodeMeta": .texts(entry?.node.meta ?? [:])
+        default: members[name] ?? .null
+        }
     }
 }

@@ -27,7 +27,7 @@ final class DNSInstance {
 
     var consul: ConsulListing {
         if let listing { return listing }
-        let made = ConsulListing(instance, InstanceFacts(instance))
+        let made = ConsulListing(instance)
         listing = made
         return made
     }

@@ -17,9 +17,8 @@ struct ClusterCatalog: ResponseEncoder, ListForm {
         }
         return try body.respond(from: ClusterList.self, self, of: view) {
             list, body throws(MemoryShortage) in
-            try list.clusters.append(to: &body)
-            return ResponseHead(
-                resourcesOf: view.latest, digest: list.clusters.digest(),
+            ResponseHead(
+                resourcesOf: view.latest, digest: try list.clusters.append(to: &body),
                 isPartial: !list.leftOut.isEmpty)
         }
     }

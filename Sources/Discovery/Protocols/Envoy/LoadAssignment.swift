@@ -27,47 +27,49 @@ struct LoadAssignment: ResponseEncoder {
         }
         let type = XDS.Kind.endpoints.typeURL
         body.bytes.append(#"{"resources":[{"@type":"\#(type)","clusterName":"#)
-        body.append(json: name)
+        body.bytes.append(quoted: name.utf8.span)
         body.bytes.append(#","endpoints":["#)
         for (index, group) in choice.localities(of: view).enumerated() {
             if index > 0 { body.bytes.append(",") }
-            try append(group, to: &body)
+            try append(group, of: view.app, to: &body)
         }
         body.bytes.append(#"]}],"typeUrl":"\#(type)","versionInfo":"\#(view.latest)"}"#)
         return Self.head
     }
 
-    private func append(_ group: Locality, to body: inout ResponseBody) throws(MemoryShortage) {
+    /// With the app, all that the endpoints of a locality follow from.
+    private struct Form: ListForm {
+        let choice: EndpointChoice
+        let zone: String
+
+        var byteCount: Int { choice.zone.count }
+    }
+
+    private func append(_ group: Locality, of app: AppKey, to body: inout ResponseBody)
+        throws(MemoryShortage)
+    {
         body.bytes.append(#"{"lbEndpoints":["#)
-        for (index, each) in group.endpoints.enumerated() {
-            if index > 0 { body.bytes.append(",") }
-            let member = Member(
-                hostname: String(decoding: each.hostname, as: UTF8.self), host: each.host,
-                port: each.port, weight: each.weight)
-            let bytes = body.parts.part(member, of: each.instance) {
-                member.json(of: each.instance)
-            }
-            try body.append(item: bytes)
+        let rows = group.endpoints.map { ListRow($0.instance, variant: $0.weight) }
+        var items = try body.items(of: rows, in: app, as: Form(choice: choice, zone: group.zone)) {
+            (0, group.endpoints[$0].json)
         }
+        try items.append(to: &body)
         body.bytes.append(#"],"loadBalancingWeight":\#(group.totalWeight),"locality":"#)
-        body.append(json: ["region": group.region, "zone": group.zone])
+        body.bytes.append(
+            JSONTree.record(["region": .text(group.region), "zone": .text(group.zone)]).json)
         body.bytes.append(#","priority":\#(group.priority)}"#)
     }
 }
 
-private struct Member: Equatable {
-    let hostname: String
-    let host: String
-    let port: UInt16
-    let weight: Int64
-
-    func json(of instance: Instance) -> [UInt8] {
+extension Locality.Endpoint {
+    fileprivate var json: [UInt8] {
         let socket = JSONTree.record(["address": .text(host), "portValue": .count(Int(port))])
         let metadata = Dictionary(instance.content.userMetadata) { $1 }.mapValues(JSONTree.text)
         let filters = JSONTree.record([LoadAssignment.metadataNamespace: .record(metadata)])
         let member = JSONTree.record([
             "endpoint": .record([
-                "hostname": .text(hostname), "address": .record(["socketAddress": socket]),
+                "hostname": .text(String(decoding: hostname, as: UTF8.self)),
+                "address": .record(["socketAddress": socket]),
             ]),
             "healthStatus": .text("HEALTHY"), "loadBalancingWeight": .integer(weight),
             "metadata": .record(["filterMetadata": filters]),

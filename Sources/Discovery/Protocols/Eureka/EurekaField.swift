@@ -12,17 +12,20 @@ struct EurekaField {
 
     let notes: Notes
     let tree: JSONTree
-    /// Such as `instance.leaseInfo.durationInSecs`; empty for the whole body.
-    let path: String
+    private let parentPath: String
+    private let name: String
 
-    init(body: JSONTree) { self.init(body, path: "", notes: Notes()) }
+    init(body: JSONTree) { self.init(body, named: "", in: "", notes: Notes()) }
 
-    private init(_ tree: JSONTree, path: String, notes: Notes) {
-        (self.tree, self.path, self.notes) = (tree, path, notes)
+    private init(_ tree: JSONTree, named name: String, in parentPath: String, notes: Notes) {
+        (self.tree, self.name, self.parentPath, self.notes) = (tree, name, parentPath, notes)
     }
 
+    /// Such as `instance.leaseInfo.durationInSecs`; empty for the whole body.
+    private var path: String { parentPath.isEmpty ? name : "\(parentPath).\(name)" }
+
     subscript(name: String) -> EurekaField {
-        EurekaField(tree[name], path: path.isEmpty ? name : "\(path).\(name)", notes: notes)
+        EurekaField(tree[name], named: name, in: path, notes: notes)
     }
 
     func requiredObject(_ name: String, _ expected: String) throws(Rejection) -> EurekaField {
@@ -32,11 +35,13 @@ struct EurekaField {
     }
 
     /// Without blanks around it, unless it has nothing else.
-    func requiredText(_ name: String, _ expected: String) throws(Rejection) -> String {
+    func requiredText(_ name: String, _ expected: @autoclosure () -> String) throws(Rejection)
+        -> String
+    {
         if let text = self[name].scalar, !text.isEmpty {
             return text.trimmed.isEmpty ? text : text.trimmed
         }
-        throw try required(name, expected).wrong(mustBe: expected)
+        throw try required(name, expected()).wrong(mustBe: expected())
     }
 
     /// The member, which has to be there. `expected` completes "it must be".
@@ -73,6 +78,10 @@ struct EurekaField {
 
     /// Throws for a text or a number that does not fit.
     func number<Number: FixedWidthInteger>() throws(Rejection) -> Number? {
+        if let number = (tree.integerIfAny ?? tree["$"].integerIfAny).flatMap(Number.init(exactly:))
+        {
+            return number
+        }
         // An object with attributes alone has no value.
         if isBlank || scalar?.trimmed.isEmpty == true
             || tree.membersIfAny?.allSatisfy({ $0.name.hasPrefix("@") || $0.value == .null })

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// Writes the responses to Eureka's reads.
 struct EurekaList: ResponseEncoder, ListForm {
@@ -49,12 +50,6 @@ struct EurekaList: ResponseEncoder, ListForm {
         }
     }
 
-    /// With an instance, all that its entry in the list of an app follows from.
-    private struct Form: Equatable {
-        let format: EurekaFormat
-        let showsAllWeights: Bool
-    }
-
     func encode(_ outcome: Outcome, into body: inout ResponseBody) throws(MemoryShortage)
         -> ResponseHead
     {
@@ -101,10 +96,10 @@ struct EurekaList: ResponseEncoder, ListForm {
         let serving = index.instances(named: vip)
         let names = Set(serving.map(\.key.app)).compactMap(EurekaApp.name)
         let all = Set(names).flatMap { index.instances(named: VIPs.name(ofApp: $0)) }
-        body.isDeferred = body.isTooMuch(all)
+        let isAllowed = body.allows(work: all.reduce(0) { $0 + $1.byteCount })
         let ids = Set(serving.map(ObjectIdentifier.init))
         var (apps, counts) = ([EurekaApp](), [EurekaStatus: Int]())
-        for var app in EurekaApp.all(of: body.isDeferred ? [] : all) {
+        for var app in EurekaApp.all(of: isAllowed ? all : []) {
             app.instances.removeAll { !ids.contains(ObjectIdentifier($0)) }
             for instance in app.instances { counts[EurekaStatus(of: instance), default: 0] += 1 }
             if !app.instances.isEmpty { apps.append(app) }
@@ -123,15 +118,16 @@ struct EurekaList: ResponseEncoder, ListForm {
     private func append(instancesOf app: EurekaApp, to body: inout ResponseBody)
         throws(MemoryShortage)
     {
-        let form = Form(format: format, showsAllWeights: app.showsAllWeights)
-        let (parts, separator) = (body.parts, format.separator)
-        for (index, instance) in app.instances.enumerated() {
-            if index > 0 { body.bytes += separator }
-            let bytes = parts.part(form, of: instance) {
-                app.bytes(of: .present(instance, .added), in: format)
-            }
-            try body.append(item: bytes)
+        guard let first = app.instances.first else { return }
+        let rows = app.instances.map { ListRow($0, variant: app.showsAllWeights ? 1 : 0) }
+        var items = try body.items(
+            of: rows, in: first.key.app, as: self, separator: format.separator
+        ) { index in
+            let instance = rows[index].instance
+            let rank: EurekaApp.Rank = instance.status == .up ? .up : .waiting
+            return (rank, app.bytes(of: .present(instance, .added), in: format))
         }
+        try items.append(to: &body)
     }
 
     /// Writes one app, or one instance.

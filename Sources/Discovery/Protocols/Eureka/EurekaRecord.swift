@@ -1,7 +1,8 @@
 internal import DiscoveryCore
 internal import DiscoveryProtocolKit
+internal import DiscoveryWire
 
-enum EurekaStatus: String, Codable, CaseIterable {
+enum EurekaStatus: String, CaseIterable {
     case up = "UP"
     case down = "DOWN"
     case starting = "STARTING"
@@ -56,14 +57,19 @@ enum EurekaStatus: String, Codable, CaseIterable {
 }
 
 /// What only Eureka's clients need of an instance.
-struct EurekaRecord: Codable {
-    struct Port: Codable {
-        var number: UInt16
-        var isEnabled: Bool
+struct EurekaRecord: JSONRecord {
+    struct Port: JSONRecord {
+        var number: UInt16 = 0
+        var isEnabled = false
+
+        mutating func map(_ member: inout JSONMembers) {
+            member("isEnabled", &isEnabled)
+            member("number", &number)
+        }
     }
 
-    var hostName: String
-    var ipAddr: String
+    var hostName = ""
+    var ipAddr = ""
     var port = Port(number: 80, isEnabled: false)
     var securePort = Port(number: 443, isEnabled: false)
     /// The fields of `textKeys` that the client has sent.
@@ -82,6 +88,19 @@ struct EurekaRecord: Codable {
         "appGroupName", "asgName", "homePageUrl", "statusPageUrl", "healthCheckUrl",
         "secureHealthCheckUrl", "vipAddress", "secureVipAddress",
     ]
+
+    mutating func map(_ member: inout JSONMembers) {
+        member("countryId", &countryId)
+        member("dataCenter", &dataCenter)
+        member("dataCenterMetadata", &dataCenterMetadata, .sparse)
+        member("hostName", &hostName)
+        member("ipAddr", &ipAddr)
+        member("leaseSeconds", &leaseSeconds)
+        member("port", &port)
+        member("renewalSeconds", &renewalSeconds)
+        member("securePort", &securePort)
+        member("texts", &texts)
+    }
 
     /// The client's `lastDirtyTimestamp`, by its own clock.
     static func dirtyTime(of instance: Instance) -> Int64? {

@@ -36,7 +36,7 @@ struct EurekaRegistration {
     }
 
     init(_ instance: EurekaField, app: String) throws(Rejection) {
-        let expected = "the app in the path, \(Message.quote(app.uppercased()))"
+        var expected: String { "the app in the path, \(Message.quote(app.uppercased()))" }
         guard try instance.requiredText("app", expected).lowercased() == app else {
             throw instance["app"].wrong(mustBe: expected)
         }
@@ -74,7 +74,9 @@ struct EurekaRegistration {
         }
         try readNumbers(instance)
         warnings = instance.notes.sentences
-        let checks = metadata.filter { $0.key.hasPrefix(Declarations.checkKey) }.values
+        let checks = metadata.compactMap {
+            $0.key.hasPrefix(Declarations.checkKey) ? $0.value : nil
+        }
         if let warning = SpringHealthPage.warning(about: checks) { warnings.append(warning) }
         if !record.port.isEnabled, !record.securePort.isEnabled {
             warnings.append("neither instance.port nor instance.securePort is an enabled number")
@@ -172,6 +174,9 @@ struct EurekaRegistration {
     /// A check without a host means `ipAddr`, unless the registration comes from `host`: the node
     /// would refuse it at an address that it may not call.
     private func metadata(at host: String, caller: IPAddress?) -> [String: String] {
+        guard metadata.keys.contains(where: { $0.hasPrefix(Declarations.checkKey) }) else {
+            return metadata
+        }
         let isMoved =
             host != record.ipAddr && IPAddress(host) != caller
             && InstanceFacts.isHost(record.ipAddr)

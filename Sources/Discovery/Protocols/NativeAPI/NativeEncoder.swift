@@ -25,7 +25,9 @@ struct NativeEncoder: ResponseEncoder {
             for part in ResponseWriter.parts(views, missing: missing, as: format) {
                 switch part {
                 case .bytes(let bytes): body.bytes += bytes
-                case .fragment(let view): try body.append(appFragment(of: view), of: view)
+                case .fragment(let view): try appFragment(of: view).append(of: view, to: &body)
+                case .member(let view):
+                    try AppFragment.member(style(of: view)).append(of: view, to: &body)
                 }
             }
             return ResponseHead(
@@ -62,17 +64,28 @@ struct NativeEncoder: ResponseEncoder {
         return lists
     }
 
-    func fragment(of view: AppView) -> (any FragmentEncoder)? { appFragment(of: view) }
+    func fragment(of view: AppView) -> FragmentKey? { appFragment(of: view).key }
 
     private func appFragment(of view: AppView) -> AppFragment {
         if case .balance(let zone) = format { return .balance(view.decision(for: zone)) }
-        let key = view.app.packed
-        let dependsOnClient =
+        return .list(style(of: view))
+    }
+
+    private func style(of view: AppView) -> AppFragment.Style {
+        var style = AppFragment.Style()
+        if format.shape == .array { style.insert(.asArray) }
+        if case .deltas = format { style.insert(.withCursor) }
+        if !format.isPoll { style.insert(.withRenewals) }
+        if format.isPoll, view.isShaped { style.insert(.shaped) }
+        if hidesNodeAddresses, case let key = view.app.packed, Node.isNodesApp(key.span) {
+            style.insert(.withoutAddresses)
+        }
+        if readsEitherShape,
             view.schedule?.isShapeGuessed == true || view.schedule?.arrayRules != nil
-        return .list(
-            format.shape, hidesAddresses: hidesNodeAddresses && Node.isNodesApp(key.span),
-            readsEitherShape: readsEitherShape && dependsOnClient,
-            withCursor: format == .deltas, isShaped: view.isShaped && format.showsShapedWeights)
+        {
+            style.insert(.forEitherShape)
+        }
+        return style
     }
 
     /// The same object for all requests, unless the format has a parameter.
@@ -102,29 +115,6 @@ struct NativeEncoder: ResponseEncoder {
 
     private static func make(_ format: ResponseFormat) -> AnyEncoder {
         AnyEncoder(NativeEncoder(format: format))
-    }
-}
-
-private enum AppFragment: FragmentEncoder {
-    case list(
-        InstancesShape, hidesAddresses: Bool, readsEitherShape: Bool, withCursor: Bool,
-        isShaped: Bool)
-    /// For callers in this zone; see `AppView.decision`.
-    case balance([UInt8]?)
-
-    func encode(_ view: AppView, into body: inout ResponseBody) throws(MemoryShortage) {
-        try body.stream { out, spill throws(MemoryShortage) in
-            switch self {
-            case .list(
-                let shape, let hidesAddresses, let readsEitherShape, let withCursor, let isShaped):
-                try ViewWriter.appendFragment(
-                    of: view, shape: shape, hidesAddresses: hidesAddresses,
-                    readsEitherShape: readsEitherShape, withCursor: withCursor, isShaped: isShaped,
-                    to: &out, spill)
-            case .balance(let zone):
-                try BalanceWriter.append(view, zone: zone ?? [], to: &out, spill)
-            }
-        }
     }
 }
 

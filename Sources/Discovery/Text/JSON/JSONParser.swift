@@ -15,8 +15,9 @@ package struct JSONParser {
     private let subject: String
     private var index = 0
     private var depth = 0
-    /// How many more values `tree` may read. Each takes some 60 bytes, however short its text is.
-    var valuesLeft = Int.max
+    /// How many values `tree` may read. Each takes some 60 bytes, however short its text is.
+    var valuesMax = Int.max
+    private var valueCount = 0
     /// The first name that `tree` has read twice in one object, and where that object begins.
     package private(set) var duplicate: (name: String, offset: Int)?
     /// The number that errors give the first line of the text.
@@ -26,6 +27,10 @@ package struct JSONParser {
 
     /// Valid input needs at most five levels.
     private static let depthMax = 16
+    /// Beyond so many values, the text must have `bytesPerValue` for each, as real data has. So no
+    /// tree takes more than about eight times the memory of its text.
+    private static let freeValues = 1_000_000
+    private static let bytesPerValue = 8
     private static let anyValue: StaticString =
         "a string in double quotes, a number, true, false, null, a list or an object"
 
@@ -57,7 +62,7 @@ package struct JSONParser {
     package mutating func scalar(_ text: Span<UInt8>) throws(Rejection) -> [UInt8]? {
         switch try kind(text) {
         case .text: return try string(text)
-        case .number: return try number(text)
+        case .number: return text.extracting(try number(text)).copied
         case .boolean: return try boolean(text) ? Array("true".utf8) : Array("false".utf8)
         case .null:
             try word("null", text)
@@ -71,13 +76,19 @@ package struct JSONParser {
         _ text: Span<UInt8>,
         _ read: (inout JSONParser, _ name: [UInt8]) throws(Rejection) -> Void
     ) throws(Rejection) {
+        try members(text) { parser throws(Rejection) in
+            let name = try parser.string(text)
+            try parser.expect(":", text, "a colon")
+            try read(&parser, name)
+        }
+    }
+
+    private mutating func members(
+        _ text: Span<UInt8>, _ read: (inout JSONParser) throws(Rejection) -> Void
+    ) throws(Rejection) {
         try enter("{", text)
         if !take("}", text) {
-            repeat {
-                let name = try string(text)
-                try expect(":", text, "a colon")
-                try read(&self, name)
-            } while take(",", text)
+            repeat { try read(&self) } while take(",", text)
             try expect("}", text, "a comma or }")
         }
         depth -= 1
@@ -97,54 +108,53 @@ package struct JSONParser {
 
     /// Recursive; no deeper than `depthMax`.
     package mutating func tree(_ text: Span<UInt8>) throws(Rejection) -> JSONTree {
-        if valuesLeft == 0 { throw Rejection("\(subject) has too many values") }
-        valuesLeft -= 1
+        valueCount += 1
+        if valueCount > min(valuesMax, Self.freeValues + index / Self.bytesPerValue) {
+            throw Rejection("\(subject) has too many values")
+        }
         switch try kind(text) {
         case .null:
             try word("null", text)
             return .null
         case .boolean: return .boolean(try boolean(text))
-        case .text: return .text(String(decoding: try string(text), as: UTF8.self))
+        case .text: return .text(try decodedString(text))
         case .number:
-            let digits = String(decoding: try number(text), as: UTF8.self)
+            let digits = text.extracting(try number(text)).decoded
             return Int64(digits).map { .integer($0) } ?? .number(digits)
         case .list:
             var items: [JSONTree] = []
             try list(text) { parser throws(Rejection) in items.append(try parser.tree(text)) }
             return .list(items)
         case .object:
-            var members: [JSONTree.Member] = []
+            var all: [JSONTree.Member] = []
             let start = index
-            try object(text) { parser, name throws(Rejection) in
-                members.append(
-                    JSONTree.Member(
-                        name: String(decoding: name, as: UTF8.self), value: try parser.tree(text)))
+            try members(text) { parser throws(Rejection) in
+                let name = try parser.decodedString(text)
+                try parser.expect(":", text, "a colon")
+                if all.isEmpty { all.reserveCapacity(4) }
+                all.append(JSONTree.Member(name: name, value: try parser.tree(text)))
             }
-            return .object(sorted(members, at: start))
+            sort(&all, at: start)
+            return .object(all)
         }
     }
 
     /// Sorts members by name. Of those with the same name only the last is kept, as in Go.
-    private mutating func sorted(_ members: [JSONTree.Member], at start: Int) -> [JSONTree.Member] {
-        // Compares bytes, because a `String` equals another spelling of the same letters.
-        func precedes(_ one: JSONTree.Member, _ other: JSONTree.Member) -> Bool {
-            one.name.utf8.lexicographicallyPrecedes(other.name.utf8)
+    private mutating func sort(_ members: inout [JSONTree.Member], at start: Int) {
+        func isStrictlySorted(_ members: [JSONTree.Member]) -> Bool {
+            members.indices.dropFirst().allSatisfy { members[$0 - 1].precedes(members[$0]) }
         }
-        let isSorted = zip(members, members.dropFirst()).allSatisfy { precedes($0, $1) }
-        if isSorted { return members }
-        var sorted: [JSONTree.Member] = []
-        let order = members.indices.sorted { one, other in
-            if precedes(members[one], members[other]) { return true }
-            return !precedes(members[other], members[one]) && one < other
-        }
-        for member in order.map({ members[$0] }) {
-            if let last = sorted.last, !precedes(last, member) {
+        if isStrictlySorted(members) { return }
+        // Moving an index costs less than moving a member.
+        members = members.indices.sorted { members[$0].precedes(members[$1]) }.map { members[$0] }
+        if isStrictlySorted(members) { return }
+        for member in exchange(&members, with: []) {
+            if let last = members.last, !last.precedes(member) {
                 duplicate = duplicate ?? (member.name, start)
-                sorted.removeLast()
+                members.removeLast()
             }
-            sorted.append(member)
+            members.append(member)
         }
-        return sorted
     }
 
     /// Throws if anything but white space follows.
@@ -156,19 +166,28 @@ package struct JSONParser {
     // MARK: Strings
 
     package mutating func string(_ text: Span<UInt8>) throws(Rejection) -> [UInt8] {
+        let plain = try plainStart(text)
+        if skip("\"", text) { return text.extracting(plain).copied }
+        return try escapedString(from: plain.lowerBound, text)
+    }
+
+    /// Like `string`, but a short text allocates nothing.
+    private mutating func decodedString(_ text: Span<UInt8>) throws(Rejection) -> String {
+        let plain = try plainStart(text)
+        if skip("\"", text) { return text.extracting(plain).decoded }
+        return String(decoding: try escapedString(from: plain.lowerBound, text), as: UTF8.self)
+    }
+
+    /// Enters a string, and reads up to its end, an escape or a control character.
+    private mutating func plainStart(_ text: Span<UInt8>) throws(Rejection) -> Range<Int> {
         try expect("\"", text, "a key in double quotes")
-        let start = index
-        while index < text.count {
-            let byte = text[index]
-            if byte == UInt8(ascii: "\"") {
-                defer { index += 1 }
-                return text.extracting(start..<index).copied
-            }
-            if byte == UInt8(ascii: "\\") { return try escapedString(from: start, text) }
-            if byte < 0x20 { break }
-            index += 1
+        var end = index
+        while end < text.count, text[end] >= 0x20, text[end] != UInt8(ascii: "\""),
+            text[end] != UInt8(ascii: "\\")
+        {
+            end += 1
         }
-        throw malformed(text, "a closing double quote")
+        return exchange(&index, with: end)..<end
     }
 
     private mutating func escapedString(
@@ -245,8 +264,8 @@ package struct JSONParser {
 
     // MARK: Numbers and words
 
-    /// The number as it is written.
-    private mutating func number(_ text: Span<UInt8>) throws(Rejection) -> [UInt8] {
+    /// Where the number is.
+    private mutating func number(_ text: Span<UInt8>) throws(Rejection) -> Range<Int> {
         let start = index
         _ = skip("-", text)
         // No digit may follow a leading zero.
@@ -256,7 +275,7 @@ package struct JSONParser {
             if !skip("+", text) { _ = skip("-", text) }
             try skipDigits(text)
         }
-        return text.extracting(start..<index).copied
+        return start..<index
     }
 
     private mutating func skipDigits(_ text: Span<UInt8>) throws(Rejection) {

@@ -1,6 +1,8 @@
+import DiscoveryModel
+
 /// A JSON value that was read as a whole: a file that an operator has written, or an answer of a
 /// node.
-package indirect enum JSONTree: Equatable, Sendable {
+package enum JSONTree: Equatable, Sendable {
     case null
     case boolean(Bool)
     case integer(Int64)
@@ -19,6 +21,11 @@ package indirect enum JSONTree: Equatable, Sendable {
             self.name = name
             self.value = value
         }
+
+        /// Compares bytes, because a `String` equals another spelling of the same letters.
+        package func precedes(_ other: Member) -> Bool {
+            name.utf8.span.precedes(other.name.utf8.span)
+        }
     }
 
     /// `subject`: how error messages name the text, for example "the answer". `isStrict`: refuses
@@ -29,7 +36,7 @@ package indirect enum JSONTree: Equatable, Sendable {
     ) throws(Rejection) -> JSONTree {
         if isStrict { try TextPlace.requireUTF8(text, subject) }
         var parser = JSONParser(subject)
-        (parser.valuesLeft, parser.firstLine, parser.isStrict) = (valuesMax, firstLine, isStrict)
+        (parser.valuesMax, parser.firstLine, parser.isStrict) = (valuesMax, firstLine, isStrict)
         let tree = try parser.tree(text)
         try parser.end(text)
         return tree
@@ -55,7 +62,8 @@ package indirect enum JSONTree: Equatable, Sendable {
 
     /// The value of the member `name`; null if there is none, or if this is not an object.
     package subscript(name: String) -> JSONTree {
-        members.first { $0.name == name }?.value ?? .null
+        guard case .object(let members) = self else { return .null }
+        return members.indices.first { members[$0].name == name }.map { members[$0].value } ?? .null
     }
 
     /// Sorted by name; empty if this is not an object.
@@ -103,31 +111,32 @@ package indirect enum JSONTree: Equatable, Sendable {
     /// The value as JSON on one line, with members sorted by name.
     package var json: String {
         var out: [UInt8] = []
-        append(to: &out)
+        append(to: &out) { $1.append(quoted: $0.utf8.span) }
         return String(decoding: out, as: UTF8.self)
     }
 
-    private func append(to out: inout [UInt8]) {
+    /// `quote` writes a string.
+    package func append(to out: inout [UInt8], quote: (String, inout [UInt8]) -> Void) {
         switch self {
         case .null: out.append("null")
         case .boolean(let flag): out.append(flag ? "true" : "false")
         case .integer(let integer): out.append(number: integer)
         case .number(let number): out.append(number)
-        case .text(let text): out.append(quoted: text.utf8.span)
+        case .text(let text): quote(text, &out)
         case .list(let items):
             out.append("[")
             for (index, item) in items.enumerated() {
                 if index > 0 { out.append(",") }
-                item.append(to: &out)
+                item.append(to: &out, quote: quote)
             }
             out.append("]")
         case .object(let members):
             out.append("{")
             for (index, member) in members.enumerated() {
                 if index > 0 { out.append(",") }
-                out.append(quoted: member.name.utf8.span)
+                quote(member.name, &out)
                 out.append(":")
-                member.value.append(to: &out)
+                member.value.append(to: &out, quote: quote)
             }
             out.append("}")
         }

@@ -311,6 +311,21 @@ struct AgentReadTests {
         #expect(polls("appid=\(names[299])&latest_timestamp=0").text.contains(AgentResponse.app(5)))
     }
 
+    @Test func `a polled list is cut out of its response only when it is needed`() throws {
+        let query = "appid=pay,cart&latest_timestamp=0,0"
+        for version: Int64 in [5, 6] {
+            let app = AgentResponse.app(version)
+            world.registry = { _ in
+                .polls(#""cart":\#(app),"pay":\#(app)"#)
+                    .stating(.app("cart", version), .app("pay", version))
+            }
+            _ = polls(query)
+        }
+        let keys = AgentRequest(.get, "/discovery/polls?env=dev&" + query).kind.keys
+        #expect(keys.map { world.agent.lists[$0]?.version } == [nil, nil])
+        #expect(world.agent.lists.takeChanges().map(\.list?.version) == [6, 6])
+    }
+
     @Test func `a poll beyond a node's limit is only passed on, and displaces no list`() {
         world.get(pay)
         world.setAll(.killed)

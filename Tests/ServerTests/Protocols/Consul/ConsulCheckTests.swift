@@ -1,3 +1,4 @@
+import DiscoveryWire
 import Testing
 
 @testable import DiscoveryConsul
@@ -16,7 +17,8 @@ import Testing
     ])
     func `type and times come from the declaration`(members: String, shown: String) throws {
         let check = try check(members)
-        #expect("\(check.type) \(check.interval) \(check.timeout)" == shown)
+        let (type, interval, timeout) = check.definition
+        #expect("\(type) \(interval) \(timeout)" == shown)
     }
 
     @Test(arguments: [
@@ -24,7 +26,7 @@ import Testing
     ])
     func `a password leaves the URL`(credentials: String, encoded: String) throws {
         let check = try check(#""HTTP":"http://\#(credentials)@h/a@b","Interval":"1s""#)
-        #expect(check.headers?.map(\.value) == ["Basic \(encoded)"])
+        #expect(check.headers?.entries.map(\.value) == ["Basic \(encoded)"])
         #expect(check.declaration.hasPrefix("http://h/a@b#"))
     }
 

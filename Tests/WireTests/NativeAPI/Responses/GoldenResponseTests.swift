@@ -149,7 +149,7 @@ import Testing
     @Test func `an application has the same bytes in every answer about it`() throws {
         let view = try view(zones: [("sh001", [try Sample().row()])])
         var fragment: [UInt8] = []
-        ViewWriter.appendFragment(of: view, shape: .byZone, to: &fragment) { _ in }
+        ViewWriter.appendFragment(of: view, shape: .byZone, to: &fragment)
         for format in [ResponseFormat.fetch(.byZone), .poll, .fetchs(.byZone), .polls] {
             #expect(answerText(.apps([view]), as: format).contains(text(fragment)))
         }

@@ -39,6 +39,7 @@ struct SourceServer: Sendable {
 
     /// Enough for some 200,000 instances in one response.
     private static let bytesMax = 1 << 28
+    private static let valuesMax = 8_000_000
 
     init(_ kind: String, at endpoint: ServerAddress, trusting authorities: TrustedCAs?)
         throws(CommandFailure)
@@ -91,7 +92,7 @@ struct SourceServer: Sendable {
             throw failure("\(error.message); let the server send UTF-8")
         }
         do throws(Rejection) {
-            return try JSONTree.read(body.span, "the response", valuesMax: Self.bytesMax)
+            return try JSONTree.read(body.span, "the response", valuesMax: Self.valuesMax)
         } catch {
             throw failure("\(error.message); check the URL")
         }

@@ -60,10 +60,15 @@ extension RequestReader {
     /// Empties each range in `items` that holds the same name as an earlier one.
     mutating func clearDuplicates() {
         if items.count < 2 { return }
-        var names: Set<[UInt8]> = []
+        names.removeAll()
+        let bytes = fields.bytes
         for index in items.indices {
-            let isNew = names.insert(fields.bytes.copy(items[index])).inserted
-            if !isNew { items[index] = .empty }
+            let name = bytes.span.extracting(items[index].range)
+            let hash = UInt32(truncatingIfNeeded: ByteHash.common.wide(name))
+            let earlier = names.find(hash) {
+                bytes.span.extracting(items[Int($0)].range).holdsSame(as: name)
+            }
+            if earlier == nil { names.insert(UInt32(index), hash) } else { items[index] = .empty }
         }
     }
 }

@@ -11,6 +11,8 @@ package struct RequestReader: ~Copyable {
     var fields = Fields()
     /// Buffer for the list that is being read.
     var items: [ByteRange] = []
+    /// Finds the items by their names, in `clearDuplicates`.
+    var names = KeyTable()
     private let form = FormReader()
 
     var limits: WireLimits { settings.limits }

@@ -3,26 +3,26 @@ package import DiscoveryCore
 /// Writes the answer to balance, which bilibili nodes do not have: the instances that a caller is
 /// to use, with final weights, for programs that cannot calculate them.
 package enum BalanceWriter {
-    /// `spill`: see `ViewWriter.appendFragment`.
-    package static func append<Failure: Error>(
-        _ view: AppView, zone: [UInt8], to out: inout [UInt8], _ spill: ViewWriter.Spill<Failure>
-    ) throws(Failure) {
+    static func append(_ view: AppView, zone: [UInt8], to out: inout [UInt8]) {
         let balanced = view.balanced(for: zone)
-        out.append(ResponseWriter.dataHead)
-        out.append(#"{"basis":""#)
-        out.append(name(of: balanced.basis))
-        out.append(#"","instances":["#)
-        var total: Int64 = 0
+        appendStart(of: balanced, to: &out)
         for (index, row) in balanced.rows.enumerated() {
             if index > 0 { out.append(",") }
             append(row, to: &out)
-            total += row.weight
-            if out.count >= RegistryWriter.pieceBytes { try spill(&out) }
         }
+        appendEnd(of: balanced, latest: view.latest, to: &out)
+    }
+
+    package static func appendStart(of balanced: Balanced, to out: inout [UInt8]) {
+        out.append(ResponseWriter.dataHead)
+        out.append(#"{"basis":"\#(name(of: balanced.basis))","instances":["#)
+    }
+
+    package static func appendEnd(of balanced: Balanced, latest: Int64, to out: inout [UInt8]) {
         out.append(#"],"total_weight":"#)
-        out.append(number: total)
+        out.append(number: balanced.rows.reduce(0) { $0 + $1.weight })
         out.append(#","latest_timestamp":"#)
-        out.append(number: view.latest)
+        out.append(number: latest)
         out.append("}}")
     }
 
@@ -34,7 +34,7 @@ package enum BalanceWriter {
         }
     }
 
-    private static func append(_ row: Balanced.Row, to out: inout [UInt8]) {
+    package static func append(_ row: Balanced.Row, to out: inout [UInt8]) {
         let (key, content) = (row.instance.key, row.instance.content.unpacked)
         out.append(#"{"zone":"#)
         out.append(quoted: key.zone, of: key.packed)

@@ -1,17 +1,14 @@
-import DiscoveryCore
+package import DiscoveryCore
 
 /// Writes the part of one application in a response to `polls`, if it is a delta.
-enum DeltaWriter {
-    static func append<Failure: Error>(
+package enum DeltaWriter {
+    package static func append<Failure: Error>(
         _ delta: Delta, of view: AppView, to out: inout [UInt8], _ spill: ViewWriter.Spill<Failure>
     ) throws(Failure) {
         out.append(#"{"base":"\#(delta.base.text)""#)
         for (index, row) in delta.changed.enumerated() {
             out.append(index == 0 ? #","changed":["# : ",")
-            out.append(addingCapacity: InstanceWriter.bound(row.instance, env: nil)) { out in
-                InstanceWriter.write(
-                    row.instance, renewed: row.renewed, env: nil, isShaped: true, to: &out)
-            }
+            ViewWriter.append(row, env: nil, isShaped: true, to: &out)
             if out.count >= RegistryWriter.pieceBytes { try spill(&out) }
         }
         if !delta.changed.isEmpty { out.append("]") }

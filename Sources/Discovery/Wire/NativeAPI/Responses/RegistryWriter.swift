@@ -7,7 +7,7 @@ package enum RegistryWriter {
     package static let pieceBytes = 256 * 1024
 
     /// Sorts the instances, which takes too long for the node's queue. A large registry takes
-    /// hundreds of megabytes, so `spill` is called for each piece; see `ViewWriter`.
+    /// hundreds of megabytes, so `spill` is called for each piece; see `ViewWriter.Spill`.
     package static func append<Failure: Error>(
         _ view: RegistryView, as format: ResponseFormat = .plain, to out: inout [UInt8],
         every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: ViewWriter.Spill<Failure>

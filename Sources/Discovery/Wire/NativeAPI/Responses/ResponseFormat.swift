@@ -41,9 +41,12 @@ package enum ResponseFormat: Hashable, Sendable {
         }
     }
 
-    /// Whether the metadata has the weights of a split or a warm-up. A fetch keeps the own weights:
-    /// tools write back what they have fetched, and brpc reconnects at any change of metadata.
-    package var showsShapedWeights: Bool { self == .poll || self == .polls || self == .deltas }
+    package var isPoll: Bool {
+        switch self {
+        case .poll, .polls, .deltas: true
+        default: false
+        }
+    }
 
     /// Polls are always answered by zone: no client that polls reads anything else.
     package var shape: InstancesShape {

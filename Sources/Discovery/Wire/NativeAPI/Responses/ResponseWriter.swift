@@ -38,11 +38,11 @@ package enum ResponseWriter {
                 switch (part, format) {
                 case (.bytes(let bytes), _): out += bytes
                 case (.fragment(let view), .balance(let zone)):
-                    BalanceWriter.append(view, zone: zone, to: &out) { _ in }
-                case (.fragment(let view), _):
+                    BalanceWriter.append(view, zone: zone, to: &out)
+                case (.fragment(let view), _), (.member(let view), _):
+                    if case .member = part { ViewWriter.appendName(of: view, to: &out) }
                     ViewWriter.appendFragment(
-                        of: view, shape: format.shape, withCursor: format == .deltas, to: &out
-                    ) { _ in }
+                        of: view, shape: format.shape, withCursor: format == .deltas, to: &out)
                 }
             }
         case .everything(let view): RegistryWriter.append(view, as: format, to: &out) { _ in }

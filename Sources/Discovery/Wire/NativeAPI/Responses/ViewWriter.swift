@@ -6,46 +6,81 @@ package enum ViewWriter {
     /// stop the writing.
     package typealias Spill<Failure: Error> = (inout [UInt8]) throws(Failure) -> Void
 
-    /// Writes `{"instances":…,"scheduler":…,"latest_timestamp":T}`, the part of one application in
-    /// every answer. Calls `spill` each time that at least `pieceBytes` have been written.
-    /// `hidesAddresses`: each instance has an empty env and no addresses. `isShaped`: see
-    /// `ResponseFormat.showsShapedWeights`. `readsEitherShape`: the node cannot tell which
-    /// shape of a schedule the client reads.
-    package static func appendFragment<Failure: Error>(
-        of view: AppView, shape: InstancesShape, hidesAddresses: Bool = false,
-        readsEitherShape: Bool = false, withCursor: Bool = false, isShaped: Bool = false,
-        to out: inout [UInt8],
-        every pieceBytes: Int = RegistryWriter.pieceBytes, _ spill: Spill<Failure>
-    ) throws(Failure) {
-        if let delta = view.delta {
-            return try DeltaWriter.append(delta, of: view, to: &out, spill)
+    /// `{"instances":…,"scheduler":…,"latest_timestamp":T}` without the rows of its zones.
+    package struct Frame {
+        package fileprivate(set) var zones: [(before: [UInt8], zone: AppView.Zone)] = []
+        package fileprivate(set) var end: [UInt8] = []
+
+        fileprivate mutating func append(_ zone: AppView.Zone) {
+            zones.append((exchange(&end, with: []), zone))
         }
-        let rows = RowWriter(
-            env: hidesAddresses ? [] : view.env, isShaped: isShaped, pieceBytes: pieceBytes)
+    }
+
+    /// The part of one app in every response, unless the view has a delta. `readsEitherShape`: the
+    /// node cannot tell which shape of a schedule the client reads.
+    package static func frame(
+        of view: AppView, shape: InstancesShape, readsEitherShape: Bool = false, withCursor: Bool
+    ) -> Frame {
+        var frame = Frame()
         switch shape {
-        case .byZone: out.append(#"{"instances":"#)
+        case .byZone: frame.end.append(#"{"instances":"#)
         case .array:
-            out.append(#"{"instances":["#)
-            var isFirst = true
-            for zone in view.zones { try rows.append(zone.rows, &isFirst, to: &out, spill) }
-            out.append(#"],"zone_instances":"#)
+            frame.end.append(#"{"instances":["#)
+            for zone in view.zones where zone.count > 0 {
+                if !frame.zones.isEmpty { frame.end.append(",") }
+                frame.append(zone)
+            }
+            frame.end.append(#"],"zone_instances":"#)
         }
-        out.append("{")
+        frame.end.append("{")
         for (index, zone) in view.zones.enumerated() {
-            if index > 0 { out.append(",") }
-            out.append(quoted: zone.name.span)
-            out.append(":[")
-            var isFirst = true
-            try rows.append(zone.rows, &isFirst, to: &out, spill)
-            out.append("]")
+            if index > 0 { frame.end.append(",") }
+            frame.end.append(quoted: zone.name.span)
+            frame.end.append(":[")
+            frame.append(zone)
+            frame.end.append("]")
         }
-        out.append("}")
+        frame.end.append("}")
         if let schedule = view.schedule, !(readsEitherShape && schedule.isShapeGuessed) {
-            out.append(#","scheduler":"#)
+            frame.end.append(#","scheduler":"#)
             let array = readsEitherShape ? schedule.arrayRules : nil
-            out += array.map { ZoneSchedule.encoded($0, [], .array) } ?? schedule.encoded
+            frame.end += array.map { ZoneSchedule.encoded($0, [], .array) } ?? schedule.encoded
         }
-        appendEnd(of: view, withCursor: withCursor, to: &out)
+        appendEnd(of: view, withCursor: withCursor, to: &frame.end)
+        return frame
+    }
+
+    /// `env`, `isShaped`: as in `InstanceWriter.write`.
+    package static func append(
+        _ row: RegistryView.Row, env: [UInt8]?, isShaped: Bool = false, to out: inout [UInt8]
+    ) {
+        out.append(addingCapacity: InstanceWriter.bound(row.instance, env: env)) { out in
+            InstanceWriter.write(
+                row.instance, renewed: row.renewed, env: env, isShaped: isShaped, to: &out)
+        }
+    }
+
+    /// The frame with its rows, or the delta.
+    package static func appendFragment(
+        of view: AppView, shape: InstancesShape, withCursor: Bool = false, to out: inout [UInt8]
+    ) {
+        if let delta = view.delta { return DeltaWriter.append(delta, of: view, to: &out) { _ in } }
+        let frame = frame(of: view, shape: shape, withCursor: withCursor)
+        for (before, zone) in frame.zones {
+            out += before
+            for (index, row) in zone.rows.enumerated() {
+                if index > 0 { out.append(",") }
+                append(row, env: view.env, to: &out)
+            }
+        }
+        out += frame.end
+    }
+
+    /// What stands before an app in a map of apps.
+    package static func appendName(of view: AppView, isFirst: Bool = false, to out: inout [UInt8]) {
+        if !isFirst { out.append(",") }
+        out.append(quoted: view.app.appid, of: view.app.packed)
+        out.append(":")
     }
 
     static func appendEnd(of view: AppView, withCursor: Bool, to out: inout [UInt8]) {
@@ -53,29 +88,6 @@ package enum ViewWriter {
         out.append(#","latest_timestamp":"#)
         out.append(number: view.latest)
         out.append("}")
-    }
-
-    private struct RowWriter {
-        let env: [UInt8]?
-        let isShaped: Bool
-        let pieceBytes: Int
-
-        func append<Failure: Error>(
-            _ rows: [RegistryView.Row], _ isFirst: inout Bool, to out: inout [UInt8],
-            _ spill: Spill<Failure>
-        ) throws(Failure) {
-            for row in rows {
-                let isSeparated = !isFirst
-                isFirst = false
-                let bytesMax = 1 + InstanceWriter.bound(row.instance, env: env)
-                out.append(addingCapacity: bytesMax) { out in
-                    if isSeparated { out.append(UInt8(ascii: ",")) }
-                    InstanceWriter.write(
-                        row.instance, renewed: row.renewed, env: env, isShaped: isShaped, to: &out)
-                }
-                if out.count >= pieceBytes { try spill(&out) }
-            }
-        }
     }
 
     // MARK: Answers
@@ -102,8 +114,8 @@ package enum ViewWriter {
         appendMap(views, to: &parts)
         parts.bytes.append(#","not_serving":["#)
         var isFirst = true
-        for view in sorted(views) {
-            for zone in view.zones {
+        for index in order(of: views) {
+            for zone in views[index].zones {
                 for row in zone.rows where row.instance.state != .serving {
                     if !isFirst { parts.bytes.append(",") }
                     isFirst = false
@@ -149,21 +161,22 @@ package enum ViewWriter {
     /// Writes the applications sorted by appid, as Go writes maps.
     private static func appendMap(_ views: [AppView], to parts: inout PartList) {
         parts.bytes.append("{")
-        for (index, view) in sorted(views).enumerated() {
-            if index > 0 { parts.bytes.append(",") }
-            parts.bytes.append(quoted: view.app.appid, of: view.app.packed)
-            parts.bytes.append(":")
-            parts.append(view)
+        let order = order(of: views)
+        if let first = order.first {
+            appendName(of: views[first], isFirst: true, to: &parts.bytes)
+            parts.append(views[first])
         }
+        parts.append(members: views, at: order.dropFirst())
         parts.bytes.append("}")
     }
 
-    private static func sorted(_ views: [AppView]) -> [AppView] {
-        if views.count < 2 { return views }
-        return views.sorted { left, right in
-            let one = left.app.packed[left.app.appid.range]
-            return one.lexicographicallyPrecedes(right.app.packed[right.app.appid.range])
+    private static func order(of views: [AppView]) -> [Int] {
+        var order = views.indices.map { (prefix: views[$0].namePrefix, index: $0) }
+        order.sort {
+            $0.prefix == $1.prefix
+                ? views[$0.index].app.precedes(before: views[$1.index].app) : $0.prefix < $1.prefix
         }
+        return order.map(\.index)
     }
 }
 
@@ -173,6 +186,8 @@ package enum ResponsePart {
     /// What `ViewWriter.appendFragment` writes, or for a balance `BalanceWriter`. It is the same in
     /// many answers, so the caller may keep it.
     case fragment(AppView)
+    /// What `ViewWriter.appendName` writes, and then the fragment.
+    case member(AppView)
 }
 
 private struct PartList {
@@ -183,9 +198,17 @@ private struct PartList {
     init(_ head: String) { bytes = Array(head.utf8) }
 
     mutating func append(_ view: AppView) {
-        parts += [.bytes(bytes), .fragment(view)]
-        bytes = []
+        parts += [.bytes(exchange(&bytes, with: [])), .fragment(view)]
     }
 
-    func end(with text: String) -> [ResponsePart] { parts + [.bytes(bytes + Array(text.utf8))] }
+    /// Must follow a fragment.
+    mutating func append(members views: [AppView], at positions: ArraySlice<Int>) {
+        parts.reserveCapacity(parts.count + positions.count + 1)
+        for position in positions { parts.append(.member(views[position])) }
+    }
+
+    consuming func end(with text: String) -> [ResponsePart] {
+        parts.append(.bytes(bytes + text.utf8))
+        return parts
+    }
 }

@@ -102,7 +102,7 @@ package struct JSONMap<Value: JSONCodable>: JSONCodable {
         .object(entries.map { .init(name: $0.name, value: $0.value.tree) })
     }
 
-    package var values: [Value] { entries.map(\.value) }
+    package var values: [Value] { entries.map { $0.value } }
 
     package subscript(name: String) -> Value? { entries.first { $0.name == name }?.value }
 }
@@ -118,7 +118,19 @@ extension Array: JSONCodable where Element: JSONCodable {
         }
     }
 
-    package var tree: JSONTree { .list(map(\.tree)) }
+    package var tree: JSONTree { .list(map { $0.tree }) }
+}
+
+extension Dictionary: JSONCodable where Key == String, Value: JSONCodable {
+    package static var blank: Self { [:] }
+
+    package init(json: JSONTree) throws(Rejection) {
+        self.init(try JSONMap<Value>(json: json).entries.map { ($0.name, $0.value) }) { $1 }
+    }
+
+    package var tree: JSONTree {
+        .object(map { JSONTree.Member(name: $0, value: $1.tree) }.sorted { $0.precedes($1) })
+    }
 }
 
 extension Optional: JSONCodable where Wrapped: JSONCodable {
@@ -128,7 +140,7 @@ extension Optional: JSONCodable where Wrapped: JSONCodable {
         self = json == .null ? nil : try Wrapped(json: json)
     }
 
-    package var tree: JSONTree { map(\.tree) ?? .null }
+    package var tree: JSONTree { self?.tree ?? .null }
 }
 
 extension String: JSONCodable {
@@ -139,21 +151,20 @@ extension String: JSONCodable {
     init(text bytes: some Collection<UInt8>) { self.init(decoding: bytes, as: UTF8.self) }
 }
 
-extension Int64: JSONCodable {
+extension JSONCodable where Self: FixedWidthInteger {
     package static var blank: Self { 0 }
 
     package init(json: JSONTree) throws(Rejection) {
-        self = try json.expect(\.integerIfAny, "a whole number")
+        self = try json.expect({ $0.integerIfAny.flatMap(Self.init(exactly:)) }, "a whole number")
     }
 
-    package var tree: JSONTree { .integer(self) }
+    package var tree: JSONTree { .integer(Int64(self)) }
 }
 
-extension Int: JSONCodable {
-    package static var blank: Self { 0 }
-    package init(json: JSONTree) throws(Rejection) { self.init(clamping: try Int64(json: json)) }
-    package var tree: JSONTree { .count(self) }
-}
+extension Int: JSONCodable {}
+extension Int32: JSONCodable {}
+extension Int64: JSONCodable {}
+extension UInt16: JSONCodable {}
 
 extension Bool: JSONCodable {
     package static var blank: Self { false }
@@ -180,7 +191,7 @@ extension JSONTree: JSONCodable {
     package var sorted: JSONTree {
         if let items = itemsIfAny { return .list(items.map(\.sorted)) }
         guard let members = membersIfAny else { return self }
-        let ordered = members.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+        let ordered = members.sorted { $0.precedes($1) }
         return .object(ordered.map { Member(name: $0.name, value: $0.value.sorted) })
     }
 

@@ -14,6 +14,7 @@ extension Agent {
     {
         let request = call.request
         var response: AgentResponse?
+        lists.cutPolledLists()
         lists.noteAsked(kind.keys, at: step.now)
         switch kind {
         case .heartbeat:

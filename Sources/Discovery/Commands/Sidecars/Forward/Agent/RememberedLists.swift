@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 struct RememberedList: Sendable {
     var response: AgentResponse
@@ -28,6 +29,18 @@ struct RememberedLists {
         var isOutdated = false
     }
 
+    /// A response to a poll. It is unpacked and scanned once, and only when a list is needed.
+    private final class Polled {
+        let poll: Poll
+        let time: Instant
+        private let response: AgentResponse
+        private(set) lazy var data = poll.outline(of: response)
+
+        init(_ response: AgentResponse, to poll: Poll, at now: Instant) {
+            (self.response, self.poll, time) = (response, poll, now)
+        }
+    }
+
     static let (countMax, bytesMax) = (16_384, 64 << 20)
     static let lifetime = 3 * TimeSpan.day
     /// Without refreshes, a new program would get instances that were drained weeks ago.
@@ -39,6 +52,8 @@ struct RememberedLists {
     private static let refreshesPerSweep = 70
 
     private var entries: [ListKey: Entry] = [:]
+    /// The lists that `cutPolledLists` will put into `entries`.
+    private var uncut: [ListKey: (app: Poll.App, source: Polled)] = [:]
     private var byteCount = 0
     private var dueKeys: [ListKey] = []
     private var refreshCount = 0
@@ -51,7 +66,8 @@ struct RememberedLists {
 
     /// The changes since the last call, each with the list; nil for one that has gone.
     mutating func takeChanges() -> [ListChange] {
-        exchange(&changes, with: [:]).map { ($0, entries[$0]?.list, $1) }
+        cutPolledLists()
+        return exchange(&changes, with: [:]).map { ($0, entries[$0]?.list, $1) }
     }
 
     /// Zero for an unknown list.
@@ -116,31 +132,46 @@ struct RememberedLists {
         }
     }
 
-    /// Unpacks and scans the body only if it may have a list that is new.
+    /// A new list stays in the response for now, so that the client does not wait for the cut.
     private mutating func take(
         _ response: AgentResponse, _ statement: NodeStatement, to poll: Poll, asked: Instant,
         at now: Instant
     ) {
-        lazy var data = poll.outline(of: response)
+        let source = Polled(response, to: poll, at: now)
+        let statedLists = Dictionary(statement.lists.map { ($0.app, $0) }) { first, _ in first }
         for app in poll.apps {
             guard let asker = app.key else { continue }
             let key = enter(asker, statement, asked: asked, at: now)
-            let stated = statement.lists.first { $0.app.elementsEqual(app.name.utf8) }
+            let stated = statedLists[ArraySlice(app.name.utf8)]
             if let old = entries[key]?.list, old.version == stated?.version,
                 old.content == stated?.content
             {
+                uncut[key] = nil
                 confirm(key, at: now)
             } else if stated?.content == .missing {
                 let gone = RememberedList(
                     response: AgentResponse(), version: 0, content: .missing, confirmed: now)
                 store(gone, for: key)
-            } else if stated != nil || statement.hasMoreLists, let data,
-                let list = poll.list(of: app, in: data, at: now)
-            {
-                store(list, for: key)
-            } else if app.takesDeltas, let data, poll.hasDelta(of: app, in: data) {
-                refreshSoon(key)
+            } else if stated != nil || statement.hasMoreLists && poll.isJoined && !app.takesDeltas {
+                uncut[key] = (app, source)
+            } else if statement.hasMoreLists || app.takesDeltas {
+                if let (app, earlier) = uncut[key] { cut(app, from: earlier, for: key) }
+                cut(app, from: source, for: key)
             }
+        }
+    }
+
+    /// To be called before a remembered list is served. The next sweep does it in any case.
+    mutating func cutPolledLists() {
+        for (key, (app, source)) in exchange(&uncut, with: [:]) { cut(app, from: source, for: key) }
+    }
+
+    private mutating func cut(_ app: Poll.App, from source: Polled, for key: ListKey) {
+        guard let data = source.data else { return }
+        if let list = source.poll.list(of: app, in: data, at: source.time) {
+            store(list, for: key)
+        } else if app.takesDeltas, source.poll.hasDelta(of: app, in: data) {
+            refreshSoon(key)
         }
     }
 
@@ -163,6 +194,7 @@ struct RememberedLists {
 
     /// To be called once a second.
     mutating func sweep(at now: Instant) {
+        cutPolledLists()
         var (due, expired) = ([(key: ListKey, since: Instant)](), [ListKey]())
         for (key, entry) in entries {
             let idle = now - entry.asked
@@ -193,6 +225,7 @@ struct RememberedLists {
         at now: Instant
     ) {
         refreshCount -= 1
+        cutPolledLists()
         // A client's response may have overtaken the refresh.
         guard let entry = entries[key], entry.list?.confirmed ?? began <= began else { return }
         var kind = request.api.kind(of: request)
@@ -233,6 +266,7 @@ struct RememberedLists {
     }
 
     private mutating func store(_ list: RememberedList, for key: ListKey) {
+        uncut[key] = nil
         // One huge list would displace all others.
         guard let old = entries[key], list.response.body.count <= Self.bytesMax / 2 else {
             return remove(key)
@@ -257,6 +291,7 @@ struct RememberedLists {
 
     private mutating func remove(_ key: ListKey) {
         let old = entries.removeValue(forKey: key)
+        uncut[key] = nil
         byteCount -= Self.size(key, old)
         if old?.list != nil { changes[key] = .content }
     }

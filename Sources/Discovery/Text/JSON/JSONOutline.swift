@@ -1,41 +1,47 @@
-internal import DiscoveryWire
+import DiscoveryModel
 
 /// Where the members of a JSON object are, down to some depth. Cutting the lists out of a response
 /// takes one pass over its bytes, where a `JSONTree` would cost more than forwarding it.
-struct JSONOutline {
+package struct JSONOutline {
     /// As it is written, with its quotation marks.
-    private(set) var name: ArraySlice<UInt8> = []
-    private(set) var bytes: ArraySlice<UInt8> = []
-    private(set) var members: [JSONOutline] = []
+    package private(set) var name: ArraySlice<UInt8> = []
+    package private(set) var bytes: ArraySlice<UInt8> = []
+    package private(set) var members: [JSONOutline] = []
+
+    /// Five times the instances that a response can have. The outline ends after so many.
+    private static let membersMax = 1_000_000
 
     /// Malformed text gives some outline. `opensLists`: a member that is a list has its items as
     /// members, at no further depth.
-    init(_ text: [UInt8], depth: Int, opensLists: Bool = false) {
-        var index = 0
-        self.init(text, at: &index, depth: depth, lists: opensLists)
+    package init(_ text: [UInt8], depth: Int, opensLists: Bool = false) {
+        var (index, count) = (0, 0)
+        self.init(text, at: &index, count: &count, depth: depth, lists: opensLists)
     }
 
     private init(
-        _ text: [UInt8], at index: inout Int, depth: Int, lists: Bool = false, isItem: Bool = false
+        _ text: [UInt8], at index: inout Int, count: inout Int, depth: Int, lists: Bool = false,
+        isItem: Bool = false
     ) {
         Self.skipSpace(text, &index)
         let start = index
         if depth > 0, index < text.count, text[index] == UInt8(ascii: "{") {
             repeat {
-                index += 1
-                let name = JSONOutline(text, at: &index, depth: 0)
+                (index, count) = (index + 1, count + 1)
+                let name = JSONOutline(text, at: &index, count: &count, depth: 0)
                 guard index < text.count, text[index] == UInt8(ascii: ":") else { break }
                 index += 1
-                members.append(JSONOutline(text, at: &index, depth: depth - 1, lists: lists))
+                members.append(
+                    JSONOutline(text, at: &index, count: &count, depth: depth - 1, lists: lists))
                 members[members.count - 1].name = name.bytes
-            } while Self.isAtComma(text, &index)
+            } while count < Self.membersMax && Self.isAtComma(text, &index)
             index = min(index + 1, text.count)
         } else if lists, !isItem, index < text.count, text[index] == UInt8(ascii: "[") {
             repeat {
-                index += 1
-                let item = JSONOutline(text, at: &index, depth: depth, lists: true, isItem: true)
+                (index, count) = (index + 1, count + 1)
+                let item = JSONOutline(
+                    text, at: &index, count: &count, depth: depth, lists: true, isItem: true)
                 if !item.bytes.isEmpty { members.append(item) }
-            } while Self.isAtComma(text, &index)
+            } while count < Self.membersMax && Self.isAtComma(text, &index)
             index = min(index + 1, text.count)
         } else {
             index = Self.end(ofValueAt: index, in: text.span)
@@ -52,21 +58,22 @@ struct JSONOutline {
         return index < text.count && text[index] == UInt8(ascii: ",")
     }
 
-    func has(name wanted: String) -> Bool {
+    package func has(name wanted: String) -> Bool {
         guard name.contains(UInt8(ascii: "\\")) else {
             return name.dropFirst().prefix { $0 != UInt8(ascii: "\"") }.elementsEqual(wanted.utf8)
         }
         return JSONOutline(Array(name), depth: 0).tree.text == wanted
     }
 
-    subscript(name: String) -> JSONOutline? { members.first { $0.has(name: name) } }
+    package subscript(name: String) -> JSONOutline? { members.first { $0.has(name: name) } }
 
     /// Null if the value is malformed.
-    var tree: JSONTree {
+    package var tree: JSONTree {
         do throws(Rejection) { return try JSONTree.read(bytes.span, "") } catch { return .null }
     }
 
-    private static func end(ofValueAt start: Int, in text: Span<UInt8>) -> Int {
+    /// The index of the comma, colon or bracket after a value or a name.
+    package static func end(ofValueAt start: Int, in text: Span<UInt8>) -> Int {
         var (index, depth, quotes) = (start, 0, UInt8(0))
         while index < text.count {
             if depth > 0 { index = skipPlain(from: index, in: text, quotes: &quotes) }
