@@ -9,18 +9,23 @@
 // Prints "listening PORT" when ready. With --hold a request to /hold is kept until GET /release
 // arrives; then all kept requests are answered, and the release last. GET /held tells how many are
 // kept (as the body "{"code":0,"held":N}"), so that a load generator knows when all have arrived.
+// GET /write writes a response straight to the socket of each kept request, and keeps the requests.
 // With --hold a request to /late is answered after LATE_SECONDS, as by a service that hangs.
 // With --waste it spins for that share of its CPU time: a known handicap, to test the benchmark.
 
 #include <event2/buffer.h>
+#include <event2/bufferevent.h>
 #include <event2/event.h>
 #include <event2/http.h>
+#include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <time.h>
 
 // More than the generator may open (20,000 files per process).
@@ -39,6 +44,7 @@ struct yardstick {
     long waste_percent;
     struct evhttp_request *held[HELD_COUNT_MAX];
     int held_count;
+    int has_written;
 };
 
 static struct yardstick yardstick = {.content_type = "application/json; charset=utf-8"};
@@ -86,6 +92,32 @@ static void release(struct evhttp_request *request) {
     answer(request, yardstick.body, yardstick.body_bytes);
 }
 
+static int socket_of(struct evhttp_request *request) {
+    struct evhttp_connection *connection = evhttp_request_get_connection(request);
+    return bufferevent_getfd(evhttp_connection_get_bufferevent(connection));
+}
+
+// The least that any server must do: one system call for each client.
+static void write_to_held(struct evhttp_request *request) {
+    char head[64];
+    int length = snprintf(head, sizeof head, "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\n\r\n",
+                          yardstick.body_bytes);
+    struct iovec response[] = {{head, (size_t)length}, {yardstick.body, yardstick.body_bytes}};
+    for (int index = 0; index < yardstick.held_count; index++) {
+        int socket = socket_of(yardstick.held[index]);
+        if (!yardstick.has_written) {
+            int on = 1;
+            setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+            fcntl(socket, F_SETFL, 0);
+        }
+        if (writev(socket, response, 2) != (ssize_t)(response[0].iov_len + response[1].iov_len)) {
+            abort();
+        }
+    }
+    yardstick.has_written = 1;
+    answer(request, "", 0);
+}
+
 static void on_late(evutil_socket_t none, short what, void *request) {
     (void)none;
     (void)what;
@@ -116,6 +148,10 @@ static void on_request(struct evhttp_request *request, void *unused) {
         }
         if (strcmp(uri, "/release") == 0) {
             release(request);
+            return;
+        }
+        if (strcmp(uri, "/write") == 0) {
+            write_to_held(request);
             return;
         }
         if (strcmp(uri, "/held") == 0) {

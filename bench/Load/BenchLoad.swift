@@ -85,12 +85,12 @@ enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
         streams, evacuation, splits, pods, mirror, forward, visibility, paced, changes, crowd, soak
-    case routes
+    case routes, lists
 
     /// The compiler optimises for size whatever these leave out.
     static let training: [Scenario] = [
         .renew, .fetch, .register, .wake, .cluster, .store, .rights, .tls, .checks, .deploy, .dns,
-        .catalogs, .streams, .evacuation, .paced, .crowd,
+        .catalogs, .streams, .evacuation, .paced, .crowd, .lists,
     ]
 }
 
@@ -107,6 +107,7 @@ extension Bench {
         case .register: return try withEachEngine { try $0.register() }
         case .park: return try withEachEngine { try $0.park() }
         case .wake: return try withEachEngine { try $0.wake() }
+        case .lists: return try lists()
         case .scale: return try scale()
         case .loops: return try loops()
         case .mallocs: return try withEachEngine { try $0.mallocs() }

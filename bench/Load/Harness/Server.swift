@@ -169,6 +169,16 @@ final class Server {
     func cpuNanoseconds() -> Int64 {
         bench_cpu_nanoseconds(process)
     }
+
+    /// The CPU time for `work`. The kernel adds a thread's time to its process only when that
+    /// thread pauses, so the server gets a rest before each reading.
+    func spending(_ work: () throws -> Void) rethrows -> Double {
+        usleep(2_000)
+        let before = cpuNanoseconds()
+        try work()
+        usleep(2_000)
+        return Double(cpuNanoseconds() - before)
+    }
 }
 
 extension [Server] {

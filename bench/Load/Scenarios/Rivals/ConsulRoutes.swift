@@ -1,5 +1,3 @@
-import Glibc
-
 /// Every read route of Consul's API, at a node and at Consul. A test of the server's routes fails
 /// if one is missing here.
 extension Bench {
@@ -71,21 +69,16 @@ extension Bench {
                     let change = Self.registration(of: "large", version: "\(now())")
                     _ = try generator.closedLoop(change, until: .requests(1))
                 }
-                let before = restingTime(of: servers[index])
                 let limit: Limit =
                     occasion == .unchanged ? .seconds(options.roundSeconds / 25) : .requests(1)
-                let count = try generator.closedLoop(request, from: round, until: limit).answers
-                let spent = Double(restingTime(of: servers[index]) - before)
+                var count = 0
+                let spent = try servers[index].spending {
+                    count = try generator.closedLoop(request, from: round, until: limit).answers
+                }
                 if round > 0 { costs[index].append(spent / Double(count)) }
             }
         }
         return costs.map(median)
-    }
-
-    /// The kernel adds a thread's CPU time to its process only when that thread pauses.
-    private func restingTime(of server: Server) -> Int64 {
-        usleep(2_000)
-        return server.cpuNanoseconds()
     }
 
     /// Ten instances on each machine. A tenth are in one service, the others in services of 20.
