@@ -18,20 +18,12 @@ final class EncodedObject: UnreadObject {
         return value
     }
 
-    /// The name of a field has no escapes.
     private func readField(_ name: String) -> ConsulValue {
         let bytes = bytes
-        let text = bytes.span
-        var start = 1
-        while start < text.count - 1 {
-            let colon = JSONOutline.end(ofValueAt: start, in: text)
-            let end = JSONOutline.end(ofValueAt: colon + 1, in: text)
-            if text.extracting(start + 1..<colon - 1).holds(name) {
-                return Self.value(bytes.prefix(end).dropFirst(colon + 1))
-            }
-            start = end + 1
+        guard let found = JSONOutline.value(of: name, inObjectAt: 0, of: bytes.span) else {
+            return .null
         }
-        return .null
+        return Self.value(bytes.prefix(found.upperBound).dropFirst(found.lowerBound))
     }
 
     private func readMembers() -> [String: ConsulValue] {

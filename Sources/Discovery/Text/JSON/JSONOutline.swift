@@ -22,7 +22,7 @@ package struct JSONOutline {
         _ text: [UInt8], at index: inout Int, count: inout Int, depth: Int, lists: Bool = false,
         isItem: Bool = false
     ) {
-        Self.skipSpace(text, &index)
+        Self.skipSpace(text.span, &index)
         let start = index
         if depth > 0, index < text.count, text[index] == UInt8(ascii: "{") {
             repeat {
@@ -49,12 +49,12 @@ package struct JSONOutline {
         bytes = text[start..<index]
     }
 
-    private static func skipSpace(_ text: [UInt8], _ index: inout Int) {
+    private static func skipSpace(_ text: Span<UInt8>, _ index: inout Int) {
         while index < text.count, text[index] <= UInt8(ascii: " ") { index += 1 }
     }
 
     private static func isAtComma(_ text: [UInt8], _ index: inout Int) -> Bool {
-        skipSpace(text, &index)
+        skipSpace(text.span, &index)
         return index < text.count && text[index] == UInt8(ascii: ",")
     }
 
@@ -70,6 +70,27 @@ package struct JSONOutline {
     /// Null if the value is malformed.
     package var tree: JSONTree {
         do throws(Rejection) { return try JSONTree.read(bytes.span, "") } catch { return .null }
+    }
+
+    /// Finds the value of one member without an outline. A name with an escape is not found.
+    package static func value(of name: String, inObjectAt start: Int, of text: Span<UInt8>)
+        -> Range<Int>?
+    {
+        var index = start
+        skipSpace(text, &index)
+        var separator = UInt8(ascii: "{")
+        while index < text.count, text[index] == separator {
+            (index, separator) = (index + 1, UInt8(ascii: ","))
+            skipSpace(text, &index)
+            let (colon, quote) = (end(ofValueAt: index, in: text), index + 1 + name.utf8.count)
+            guard colon < text.count else { break }
+            let isNamed =
+                quote < colon && text[quote] == UInt8(ascii: "\"")
+                && text.extracting(index + 1..<quote).holds(name)
+            index = end(ofValueAt: colon + 1, in: text)
+            if isNamed { return colon + 1..<index }
+        }
+        return nil
     }
 
     /// The index of the comma, colon or bracket after a value or a name.

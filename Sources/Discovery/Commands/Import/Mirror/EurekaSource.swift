@@ -156,8 +156,10 @@ struct EurekaSource: MirrorSource {
 
     /// A hash of an instance without the time of its last heartbeat, which no copy has.
     private static func digest(of instance: [UInt8]) -> UInt64 {
-        let renewal = JSONOutline(instance, depth: 2)["leaseInfo"]?["lastRenewalTimestamp"]
-        let (text, gap) = (instance.span, renewal?.bytes.indices ?? 0..<0)
+        let text = instance.span
+        let lease = JSONOutline.value(of: "leaseInfo", inObjectAt: 0, of: text)?.lowerBound
+        let gap =
+            JSONOutline.value(of: "lastRenewalTimestamp", inObjectAt: lease ?? 0, of: text) ?? 0..<0
         return ByteHash.join(
             ByteHash.common.wide(text.extracting(..<gap.lowerBound)),
             ByteHash.common.wide(text.extracting(gap.upperBound...)))
