@@ -29,7 +29,7 @@ package struct EncodedList<Key: Comparable & Sendable>: Sendable {
         var byteCount: Int
         /// Nil if an item has changed since.
         var sealed: (body: SharedBody, isSeparated: Bool)?
-        /// Of the items, once the block is sealed.
+        /// The digest of the items; valid only while the block is sealed.
         var digest = ListDigest()
 
         init(_ items: [Item]) {

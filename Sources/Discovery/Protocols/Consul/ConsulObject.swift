@@ -24,7 +24,7 @@ struct ConsulObject {
         (members, self.path) = (all, path)
     }
 
-    /// Of several spellings of a key, the last counts.
+    /// The value of a key. If the key has several spellings, the last counts.
     private subscript(key: String) -> JSONTree? {
         let wanted = key.utf8.span
         for index in members.indices.reversed()
