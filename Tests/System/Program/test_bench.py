@@ -86,6 +86,13 @@ def test_a_fleet_passes_over_tls_with_a_token_and_other_tokens_fail(programs, tm
         times = report[f"{name}_microseconds"]
         assert 0 < times["p50"] <= times["p99"] <= times["max"]
     assert imitated(node) == []
+    assert report["load"].startswith("50 instances and 12 consumers, a heartbeat every 10s")
+    assert {each["result"] for each in report["criteria"]} == {"pass"}
+    assert [each["limit"] for each in report["criteria"]].count("10s") == 4
+    used = {each["name"]: each for each in report["nodes"][0]["resources"]}
+    assert set(used) == {"CPU", "memory", "memory of instances", "open files"}
+    assert all(0 < each["used"] < each["limit"] and each["headroom"] > 1 for each in used.values())
+    assert used["open files"]["used"] > 12
 
     code, verdict, denied = measure(shop)
     assert (code, verdict) == (2, "fail")
@@ -170,6 +177,24 @@ def test_a_faulty_list_fails(node, programs, edit, reason):
     assert (code, verdict) == (1, "fail")
     assert reason in report["reasons"]
     assert imitated(node) == []
+
+
+@pytest.mark.parametrize("kind, severity, verdict", [
+    ("store_failing", "critical", "fail"), ("store_slow", "warning", "pass"),
+    ("app_down", "critical", "pass"), ("peer_unreachable", "critical", "pass")])
+def test_only_a_critical_problem_of_a_tested_node_fails(node, programs, kind, severity, verdict):
+    def respond(request):
+        body = json.loads(request.pass_on(node).body)
+        if request.path.endswith("status"):
+            del body["data"]["usage"]
+            body["data"]["problems"] = [{"kind": kind, "severity": severity, "subject": "it",
+                                         "text": "it is broken", "blocks_restart": False}]
+        return Response(200, json.dumps(body))
+
+    output = attempt(DISCOVERY, "bench", "--server", StandIn(respond).address, *FLEET, *GENEROUS,
+                     "--for", "300ms").stdout
+    assert f"verdict: {verdict}" in output and "gives no figures" in output
+    assert ("it is broken" in output) == (kind != "app_down")
 
 
 def test_a_refusal_for_memory_stops_the_run(programs, node):

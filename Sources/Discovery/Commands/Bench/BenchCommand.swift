@@ -14,6 +14,10 @@ struct BenchCommand: ClientCommand {
             latency counts from when the request was due. Without --instances, it saturates the \
             nodes to find their highest rates, and then wakes all consumers with one change.
 
+            The report gives each node's use of CPU, memory and files, with its headroom, and one \
+            line for each criterion of the verdict. A critical problem of a tested node fails the \
+            verdict, unless it is an unreachable peer.
+
             The run stops at the first error or wrong list. It uses a new env whose name begins \
             with bench-, and deregisters its instances at the end and at Ctrl-C.
 

@@ -23,6 +23,16 @@ struct LoadPlan {
         saturates ? 3 * duration + 2 * TimeSpan.minute : max(3 * renewal, 5 * TimeSpan.second)
     }
 
+    var summary: String {
+        func text(_ time: TimeSpan) -> String {
+            DurationText.text(milliseconds: Int(time / TimeSpan.millisecond))
+        }
+        let fleet = "\(many(instances, "instance")) and \(many(consumers, "consumer"))"
+        if saturates { return "\(fleet), each kind of request at full speed for \(text(duration))" }
+        return "\(fleet), a heartbeat every \(text(renewal)), "
+            + "\(many(changesPerSecond, "replacement")) a second, for \(text(duration))"
+    }
+
     /// A shortage in the middle of a run would look like a fault of the nodes.
     func checkMachine(nodeCount: Int) throws(CommandFailure) {
         let ports = consumers / nodeCount + 1 + window

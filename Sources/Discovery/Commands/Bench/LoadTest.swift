@@ -16,10 +16,11 @@ final class LoadTest {
     init(_ plan: LoadPlan, _ limits: VerdictLimits, zone: String, _ client: LoadClient) {
         (self.plan, self.limits, self.client) = (plan, limits, client)
         fleet = ImitatedFleet(plan, zone: zone, client)
-        report = BenchReport(env: fleet.env)
+        report = BenchReport(env: fleet.env, plan, nodes: client.registry.nodes)
     }
 
     func run() -> BenchReport {
+        var failure: CommandFailure?
         do {
             var places = (0..<plan.instances).makeIterator()
             try client.runClosedLoop("registering in \(fleet.env)", window: plan.window) {
@@ -28,9 +29,13 @@ final class LoadTest {
                 return true
             }
             if plan.saturates { try saturate() } else { try imitate() }
+            try sampleNodes(into: \.last)
+            judgeNodes()
         } catch {
-            report.findings.append(error)
+            failure = error
         }
+        report.forbid(
+            "errors that end the run", count: failure == nil ? 0 : 1, failure ?? .ended(0))
         fleet.stop()
         report.latencies = [("heartbeat", fleet.heartbeats), ("change", fleet.deliveries)]
             .filter { $0.1.count > 0 }
@@ -51,6 +56,25 @@ final class LoadTest {
         CommandOutput.note("warning: \(left) may stay in \(fleet.env) until their eviction")
     }
 
+    /// Asks while the consumers are connected, so that their memory and files count.
+    private func sampleNodes(into sample: WritableKeyPath<TestedNode, TestedNode.Sample?>)
+        throws(CommandFailure)
+    {
+        var awaitedCount = report.nodes.count
+        for index in report.nodes.indices {
+            client.send(client.request(.status, [], at: index), isHeld: true) { [self] response in
+                awaitedCount -= 1
+                guard case .success(let body) = response,
+                    let status = API.Status(JSONOutline(body, depth: 0).tree["data"])
+                else { return }
+                report.nodes[index][keyPath: sample] = .init(status: status, time: LoadClient.now)
+            }
+        }
+        try client.run("asking the nodes for their figures") {
+            awaitedCount > 0 ? $0 + .second : nil
+        }
+    }
+
     // MARK: At production's pace
 
     private func imitate() throws(CommandFailure) {
@@ -63,6 +87,7 @@ final class LoadTest {
             }
         }
         try connect(plan.consumers) { renew(until: $0) }
+        try sampleNodes(into: \.first)
 
         heartbeats = Pace(plan.instances, every: plan.renewal)
         // A replacement is two changes.
@@ -94,11 +119,12 @@ final class LoadTest {
         report.add("heartbeats", Int(fleet.heartbeats.count), in: length)
         report.add("polls", fleet.pollCount, in: length)
         report.add("replacements", changes.takenCount / 2, in: length)
-        if client.pendingCount > 0 {
-            let text = "\(many(client.pendingCount, "request")) had no response at the end"
-            report.findings.append(finding(text, after: patience))
-        }
-        if fleet.owedCount > 0 { report.findings.append(finding(fleet.laggards, after: patience)) }
+        let unanswered = "\(many(client.pendingCount, "request")) had no response at the end"
+        let (late, behind) = (
+            finding(unanswered, after: patience), finding(fleet.laggards, after: patience)
+        )
+        report.forbid("requests without a response", count: client.pendingCount, late)
+        report.forbid("changes that a consumer lacks", count: fleet.owedCount, behind)
         judge("heartbeat", fleet.heartbeats, p99: limits.heartbeatP99, max: limits.heartbeatMax)
         judge("change", fleet.deliveries, p99: limits.changeP99, max: limits.changeMax)
     }
@@ -126,6 +152,7 @@ final class LoadTest {
     private func saturate() throws(CommandFailure) {
         // Reads need the instances at every node.
         try connect(client.registry.nodes.count)
+        try sampleNodes(into: \.first)
         for (name, route) in [("heartbeats", Route.renew), ("fetches", .fetch), ("polls", .polls)] {
             let requests = fleet.requests(route)
             var count = 0
@@ -138,11 +165,13 @@ final class LoadTest {
             }
             report.add(name, count, in: LoadClient.now - start)
             report.busyPercent = max(report.busyPercent, client.busyPercent)
-            if client.busyPercent > Self.busyPercentMax {
-                report.findings.append(
-                    .inconclusive(
-                        "the generator was the limit, so the nodes can serve more \(name)"))
-            }
+            let limited = CommandFailure.inconclusive(
+                "the generator was the limit, so the nodes can serve more \(name)")
+            report.criteria.append(
+                .init(
+                    name: "generator's load in \(name)", measured: "\(client.busyPercent) %",
+                    limit: "\(Self.busyPercentMax) %",
+                    finding: client.busyPercent > Self.busyPercentMax ? limited : nil))
         }
         try connect(plan.consumers)
         client.beginMeasuring()
@@ -167,11 +196,24 @@ final class LoadTest {
     ) {
         for (figure, permille, limit) in [("p99", UInt64(990), p99), ("max", 1_000, max)] {
             let time = times[permille]
-            guard time > limit.span else { continue }
             let flag = "--\(name)-\(figure) \(limit.defaultValueDescription)"
             let text = "the \(name) \(figure) of \(time.shown) is above \(flag)"
-            report.findings.append(finding(text, after: time, limit: limit.span))
+            report.criteria.append(
+                .init(
+                    name: "\(BenchReport.titles[name] ?? name), \(figure)", measured: time.shown,
+                    limit: limit.defaultValueDescription,
+                    finding: time > limit.span ? finding(text, after: time, limit: limit.span) : nil
+                ))
         }
+    }
+
+    private func judgeNodes() {
+        let problems = report.nodes.flatMap { node in
+            node.ownCriticalProblems.map { "\(node.address): \($0.text)" }
+        }
+        report.forbid(
+            "critical problems of the nodes", count: problems.count,
+            .negative(Message.shown(problems.joined(separator: "; "))))
     }
 
     /// Blames the nodes only if the generator cannot have caused the excess: a stall of its own may

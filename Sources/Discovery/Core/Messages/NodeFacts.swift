@@ -5,6 +5,8 @@ package struct NodeFacts: Sendable {
     package let isTransferring: Bool
     /// False while providers may still have to register again after an empty start.
     package let holdsAll: Bool
+    /// The memory that instances take, and the most that they may.
+    package let instanceBytes: (used: Int, limit: Int)
     /// This node, and then its peers of all zones.
     package let entries: [NodeEntry]
     /// The instances of `infra.discovery`.

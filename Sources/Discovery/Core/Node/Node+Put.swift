@@ -10,7 +10,7 @@ extension Node {
             return add(record, state, spec, call, in: &step)
         }
         if spec.content.packed.count > registry[slot].content.packed.count,
-            let rejection = rejectForMemory(in: &step)
+            let rejection = rejectForMemory(record.key.app, in: &step)
         {
             return rejection
         }
@@ -32,7 +32,7 @@ extension Node {
         let appKey = packed.extracting(key.application.range)
         let zone = packed.extracting(key.zone.range)
         let known = registry.findApp(appKey)
-        if let rejection = rejectForMemory(in: &step) { return rejection }
+        if let rejection = rejectForMemory(key.app, in: &step) { return rejection }
         if let rejection = rejectForZones(in: known, zone: zone) { return rejection }
         let app = known ?? registry.ensureApp(appKey)
         let slot = insert(record, state, spec, into: app, in: &step)
@@ -115,17 +115,25 @@ extension Node {
 
     // MARK: Limits
 
-    /// Once the instances take all the memory that they may, nothing is added and nothing grows.
-    /// Renewals still work.
-    mutating func rejectForMemory(in step: inout Step) -> Outcome? {
-        let byteCount =
-            registry.byteCount + registry.populatedCount * App.byteCount + checks.declaredBytes
+    /// What counts towards `NodeSettings.instanceBytesMax`.
+    var instanceBytes: Int {
+        registry.byteCount + registry.populatedCount * App.byteCount + checks.declaredBytes
             + registry.externalIDs.byteCount + registry.machines.byteCount
-        if byteCount < settings.instanceBytesMax { return nil }
+    }
+
+    /// Once the instances take all the memory that they may, nothing is added and nothing grows.
+    /// Renewals still work. A load test leaves the last quarter to the other envs.
+    mutating func rejectForMemory(_ app: @autoclosure () -> AppKey, in step: inout Step) -> Outcome?
+    {
+        let (byteCount, bytesMax) = (instanceBytes, settings.instanceBytesMax)
+        if byteCount < bytesMax / 4 * 3 { return nil }
+        if byteCount < bytesMax, !app().isOfLoadTest { return nil }
         step.journal.statistics.refusedForMemory += 1
+        let limit = "\(bytesMax >> 20) MB, half of limits.memory_megabytes"
         let message =
-            "the instances on this node take all the memory that they may: "
-            + "\(settings.instanceBytesMax >> 20) MB, half of limits.memory_megabytes"
+            byteCount < bytesMax
+            ? "a load test may fill only three quarters of the memory for instances: \(limit)"
+            : "the instances on this node take all the memory that they may: \(limit)"
         return .refused(.overloaded, message)
     }
 

@@ -131,6 +131,7 @@ extension Node {
         NodeFacts(
             report: report(statistics, at: now), isTransferring: isTransferring,
             holdsAll: watches.readiness.holdsAll(at: now.monotonic),
+            instanceBytes: (instanceBytes, settings.instanceBytesMax),
             entries: cluster.nodes(ofAllZones: true),
             registered: held(watches.nodesAppKey)?.instances ?? [],
             apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now),

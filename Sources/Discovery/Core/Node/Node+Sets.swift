@@ -11,7 +11,9 @@ extension Node {
         switch plans(for: request, &cost, in: step) {
         case .refused(let rejection): step.respond(to: id, rejection)
         case .made(let plans):
-            if plans.contains(where: \.isLarger), let rejection = rejectForMemory(in: &step) {
+            if plans.contains(where: \.isLarger),
+                let rejection = rejectForMemory(request.changes[0].key.app, in: &step)
+            {
                 step.respond(to: id, rejection)
                 return cost
             }

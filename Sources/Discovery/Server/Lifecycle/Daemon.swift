@@ -138,7 +138,15 @@ struct Daemon {
         protocolContext.isStoreFailing = { [store = services.store] in
             !store.isWorking || store.isHung
         }
-        protocolContext.status = { problems.status($0) }
+        let limits = (
+            cores: min(loops.count, Machine.current().cores),
+            bytes: configuration.memoryMegabytes << 20
+        )
+        protocolContext.status = { facts in
+            var status = problems.status(facts)
+            status.usage = ProcessFigures.read().usage(facts, limits: limits)
+            return status
+        }
         protocolContext.needsOperatorToken = { [rights = services.rights] in rights.namesOperators }
         let gateway = GatewayContext(
             protocols: configuration.protocols, protocolContext: protocolContext,

@@ -1,4 +1,6 @@
+internal import DiscoveryCore
 internal import DiscoveryShared
+internal import DiscoveryWire
 internal import Glibc
 
 /// The kernel's figures about this process.
@@ -23,6 +25,15 @@ struct ProcessFigures: Sendable {
         figures.openFiles = countOpenFiles() ?? figures.openFilesMax
         figures.residentBytes = readResidentBytes()
         return figures
+    }
+
+    func usage(_ facts: NodeFacts, limits: (cores: Int, bytes: Int)) -> API.Usage {
+        var usage = API.Usage()
+        (usage.cpuMilliseconds, usage.cores) = (Int(cpuMilliseconds), limits.cores)
+        (usage.residentBytes, usage.residentBytesMax) = (residentBytes, limits.bytes)
+        (usage.instanceBytes, usage.instanceBytesMax) = facts.instanceBytes
+        (usage.files, usage.filesMax) = (openFiles, openFilesMax)
+        return usage
     }
 
     private static func milliseconds(_ time: timeval) -> UInt64 {

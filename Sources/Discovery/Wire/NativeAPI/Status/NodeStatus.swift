@@ -26,6 +26,7 @@ package struct NodeStatus: Sendable {
     package let members: [Member]
     /// The critical ones come first.
     package var problems: [Problem] = []
+    package var usage: API.Usage?
     private let isFilling: Bool
     private let isLimited: Bool
 
@@ -59,7 +60,7 @@ package struct NodeStatus: Sendable {
         let blocking = problems.indices.filter { problems[$0].blocksRestart }
         let ranked = blocking + problems.indices.filter { !problems[$0].blocksRestart }
         var body = API.Status()
-        (body.isFilling, body.isLimited) = (isFilling, isLimited)
+        (body.isFilling, body.isLimited, body.usage) = (isFilling, isLimited, usage)
         body.nodes = members.map(\.body)
         body.problems = ranked.prefix(Self.problemsMax).sorted().map { API.Problem(problems[$0]) }
         body.moreProblems = problems.count - body.problems.count

@@ -142,6 +142,16 @@ package struct Problem: Equatable, Sendable {
             }
         }
 
+        /// Whether the problem is about apps and their instances, and not about nodes.
+        package var isOfApps: Bool {
+            switch self {
+            case .evictionsPaused, .massTimeout, .appDown, .appDegraded, .appFailingOpen,
+                .ruleIneffective, .instancesStranded, .maintenanceInherited:
+                true
+            default: false
+            }
+        }
+
         /// Completes "It ends when".
         package var ending: String {
             switch self {

@@ -34,6 +34,8 @@ extension API {
         /// The responding node comes first.
         package var nodes: [Member] = []
         package var problems: [Problem] = []
+        /// Nil at a node of release 2.0.
+        package var usage: Usage?
 
         package init() {}
 
@@ -44,6 +46,34 @@ extension API {
             member("more_problems", &moreProblems)
             member("nodes", &nodes)
             member("problems", &problems)
+            member("usage", &usage, .sparse)
+        }
+    }
+
+    /// What the responding node uses of its machine, and its limits.
+    package struct Usage: JSONRecord {
+        /// Since the node's start.
+        package var cpuMilliseconds = 0
+        /// How many cores can serve requests at once.
+        package var cores = 0
+        package var residentBytes = 0
+        package var residentBytesMax = 0
+        package var instanceBytes = 0
+        package var instanceBytesMax = 0
+        package var files = 0
+        package var filesMax = 0
+
+        package init() {}
+
+        package mutating func map(_ member: inout JSONMembers) {
+            member("cpu_milliseconds", &cpuMilliseconds)
+            member("cores", &cores)
+            member("resident_bytes", &residentBytes)
+            member("resident_bytes_max", &residentBytesMax)
+            member("instance_bytes", &instanceBytes)
+            member("instance_bytes_max", &instanceBytesMax)
+            member("files", &files)
+            member("files_max", &filesMax)
         }
     }
 
