@@ -32,6 +32,8 @@ package struct HTTPRoute {
     package var isPublic = false
     /// Whether a list shows the caller's own machine; see `NodeStatement.dependsOnCaller`.
     package var showsCaller = false
+    /// Set for a route of the native API, whose responses follow `NativeConventions`.
+    package var native: Route?
     /// The server sets this to `RegistryProtocol.name`.
     package var protocolName = ""
     private let decoder: (borrowing Request, Parameters, inout Batch) throws(Rejection) -> Decoded

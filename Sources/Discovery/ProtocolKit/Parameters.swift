@@ -42,9 +42,12 @@ package struct Parameters: Sendable {
 
     /// Names that are repeated parameters, joined by commas, or both.
     package func names(_ key: String, countMax: Int) throws(Rejection) -> [[UInt8]] {
-        let names = pairs.filter { $0.name == key }.flatMap {
-            $0.value.utf8.split(separator: UInt8(ascii: ","))
+        var values: [String] = []
+        for (name, value) in pairs where name == key {
+            let isArray = QueryText.isArray(value.utf8.span)
+            values += isArray ? try QueryText.items(of: value.utf8.span, key) : [value]
         }
+        let names = values.flatMap { $0.utf8.split(separator: UInt8(ascii: ",")) }
         guard names.count <= countMax else {
             throw Rejection("\(key) may be given at most \(countMax) times, got \(names.count)")
         }

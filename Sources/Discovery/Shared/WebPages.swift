@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 package import DiscoveryHTTP
+internal import DiscoveryWire
 
 /// Keeps web pages from using the registry through the browsers of their readers.
 ///
@@ -44,12 +45,24 @@ package enum WebPages {
     package static func refuseHost(
         of request: borrowing Request, proxyRemedy: String = "", on loop: EventLoop
     ) {
-        let head = ReplyHead(
-            status: 403, reason: "Forbidden", contentType: "text/plain; charset=utf-8")
         let text =
             "this port is for its own machine: call it by its IP address, or as localhost"
-            + "\(proxyRemedy)\n"
-        loop.reply(request.ticket, head, SharedBody(Array(text.utf8)))
+            + proxyRemedy
+        // kratos reads no body of an HTTP error, and would take the refusal for a success.
+        let path = request.withTarget { path, _ in PathText.cleaned(path) }
+        guard let route = Route(path: String(decoding: path, as: UTF8.self)) else {
+            let head = ReplyHead(
+                status: 403, reason: "Forbidden", contentType: "text/plain; charset=utf-8")
+            return loop.reply(request.ticket, head, SharedBody(Array("\(text)\n".utf8)))
+        }
+        var body: [UInt8] = []
+        ResponseWriter.append(.refused(.forbidden, text), to: &body)
+        let code = Refusal.forbidden.code
+        let head = ReplyHead(
+            status: 200, reason: "OK", contentType: "application/json; charset=utf-8",
+            headers: [("Kratos-Status-Code", "\(code)"), NativeConventions.cacheControl])
+        let adapted = NativeConventions(of: request, to: route)?.adapt(head, code: code)
+        loop.reply(request.ticket, adapted ?? head, SharedBody(body))
     }
 
     package static func text(of name: StaticString, in request: borrowing Request) -> String? {

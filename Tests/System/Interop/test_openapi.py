@@ -1,7 +1,9 @@
 """The OpenAPI file that a node serves, checked against that node with schemathesis."""
 import json
+import importlib
 import re
 import subprocess
+import sys
 
 import pytest
 import schemathesis
@@ -19,7 +21,7 @@ INSTANCE = {**KEY, "status": 1, "addrs": ["http://10.0.0.1:8080"]}
 
 
 def strict(part):
-    """The file allows for later members and for other statuses than 200. This copy does not."""
+    """A copy that allows no later members and no undeclared status, and declares the forms too."""
     if isinstance(part, list):
         return [strict(each) for each in part]
     if not isinstance(part, dict):
@@ -29,6 +31,8 @@ def strict(part):
         copy["additionalProperties"] = False
     if "200" in copy:
         del copy["default"]
+    if "content" in copy and "required" in copy:
+        copy["content"][FORM] = copy["content"]["application/json"]
     return copy
 
 
@@ -89,8 +93,53 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     assert api.file["info"]["version"] == version
     api.schema.validate()
     source = (ROOT / "Sources/Discovery/Wire/NativeAPI/Requests/Route.swift").read_text()
-    routes = set(re.findall(r'case \.\w+: "(.+)"', source)) - {"exchange"}
+    routes = set(re.findall(r'case \.\w+: "(\S+)"', source)) - {"exchange"}
     assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
+
+
+def test_the_file_has_the_limits_of_its_node(programs):
+    def limits(settings):
+        text = Node(programs, settings).start().get("/discovery/openapi.json")
+        assert len(re.findall(r'\d+, "x-limit"', text)) == text.count("x-limit")
+        return {(name, int(value)) for value, name in re.findall(r'(\d+), "x-limit": "(\w+)"', text)}
+
+    source = (ROOT / "Sources/Discovery/Wire/NativeAPI/Requests/WireSettings.swift").read_text()
+    members = {"apps": "appsMax", "addresses": "addrsMax", "hosts": "hostsMax",
+               "field": "fieldBytesMax", "metadata": "metadataBytesMax"}
+    usual = {name: int(re.search(rf"{member} = ([\d_]+)", source)[1])
+             for name, member in members.items()} | {"name": 255}
+    assert limits("") == set(usual.items())
+    changed = limits("polls.apps_per_poll_max = 7\nregistry.addrs_max = 9")
+    assert changed == set((usual | {"apps": 7, "addresses": 9}).items())
+
+
+def test_a_generated_client_registers_renews_and_follows_a_list(node, tmp_path, monkeypatch):
+    subprocess.run([
+        sys.executable, "-m", "openapi_python_client", "generate", "--fail-on-warning", "--url",
+        f"{node.url}/discovery/openapi.json", "--output-path", tmp_path / "out"], check=True)
+    monkeypatch.syspath_prepend(tmp_path / "out")
+    calls = {file.stem: importlib.import_module(f"discovery_client.api.default.{file.stem}")
+             for file in (tmp_path / "out/discovery_client/api/default").glob("[a-z]*.py")}
+    models = importlib.import_module("discovery_client.models")
+    client = importlib.import_module("discovery_client").Client(node.url)
+
+    def register(**more):
+        body = models.Registration(**INSTANCE | {"status": models.Status(1)}, **more)
+        assert calls["register"].sync(client=client, body=body).code == 0
+
+    def balance(tag, seconds):
+        return calls["balance"].sync_detailed(
+            client=client, **APP, zone="sh001", if_none_match=tag, prefer=f"wait={seconds}")
+
+    register(lease="1h", check=["ttl=1h"])
+    assert calls["renew"].sync(client=client, body=models.Key(**KEY)).data.hostname == "host-1"
+    tag = balance("", 30).headers["ETag"]
+    assert balance(tag, 0).status_code == 304
+    register(weight=30)
+    assert [each.weight for each in balance(tag, 30).parsed.data.instances] == [30]
+    node.write("schedule", **APP, callers="sh001", shares="sh001=1")
+    polled = calls["polls"].sync(client=client, env="dev", appid=["demo.hello"], latest_timestamp=[0])
+    assert polled.data["demo.hello"].scheduler.clients["sh001"].zones["sh001"].weight == 1
 
 
 @pytest.mark.parametrize("media_type", [FORM, "application/json"])
@@ -191,5 +240,6 @@ def test_generated_requests(api, tmp_path):
         "--checks", ",".join(check.__name__ for check in CHECKS),
         "--phases", "examples,coverage,fuzzing", "--max-examples", "10", "--seed", "1",
         "--generation-database", "none", "--generation-with-security-parameters", "false",
-        "--header", "x1-bmspy-timeout: 1", "--request-timeout", "5", "--no-color",
+        "--header", "x1-bmspy-timeout: 1", "--header", "Prefer: none",
+        "--request-timeout", "5", "--no-color",
     ], cwd=tmp_path, check=True, timeout=600)

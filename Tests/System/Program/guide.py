@@ -20,6 +20,7 @@ import select
 import subprocess
 import time
 from dataclasses import dataclass
+from pathlib import Path
 
 from harness import DISCOVERY, ROOT
 
@@ -132,3 +133,14 @@ def follow(page, folder):
     finally:
         terminal.close()
     return compared
+
+
+def example(page: str, name: str, folder: Path, edits: dict[str, str]) -> Path:
+    """Saves a file of a guide in the folder, with these texts replaced."""
+    parts = PARTS.finditer((ROOT / f"docs/guides/{page}.md").read_text())
+    [text] = [part["text"] for part in parts if part["name"] == name]
+    for old, new in edits.items():
+        assert old in text, old
+        text = text.replace(old, new)
+    (folder / name).write_text(text)
+    return folder / name

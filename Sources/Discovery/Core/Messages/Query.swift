@@ -64,6 +64,8 @@ package struct Query: Sendable {
             package static var hasOwnList: Options { Options(rawValue: 32) }
             /// The restart of an instance ends the wait too, although the timestamp stays the same.
             package static var endsAtRestart: Options { Options(rawValue: 64) }
+            /// The client may have kept its timestamps in doubles, as JavaScript does.
+            package static var mayBeRounded: Options { Options(rawValue: 128) }
         }
 
         /// `NodeSettings.pollHold` is the limit.

@@ -120,12 +120,10 @@ struct Readiness {
     /// `known`: the timestamp of the client's list. A client that has the `present` list loses
     /// nothing by a later one.
     @inline(__always)
-    mutating func reader(with known: Int64, present: @autoclosure () -> Int64, at now: Moment)
-        -> Query.Reader
-    {
+    mutating func reader(with known: Int64, present: Int64, at now: Moment) -> Query.Reader {
         // A list with an instance has the time of a write.
         guard isRefilling, known > TimeSpan.day.nanoseconds, LatestTimestamp.hasContent(known),
-            LatestTimestamp.differ(known, present())
+            LatestTimestamp.differ(known, present)
         else { return .consumer }
         let isEarlier = LatestTimestamp.isEarlier(known, than: start(at: now).nanoseconds)
         return reader(hasEarlierList: isEarlier)

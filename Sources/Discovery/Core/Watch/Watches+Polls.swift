@@ -23,8 +23,13 @@ extension Watches {
         var lacksInstance = wait.options.contains(.needsInstance)
         var (refusal, mayGetList): (Withholding?, Bool) = (nil, false)
         for index in apps {
-            let asked = batch.askedApps[index]
+            var asked = batch.askedApps[index]
             let target = target(of: asked, batch, registry)
+            let zone = target.isNodesApp ? nil : waiter.zone
+            let present = target.app.map { registry.apps[Int($0)].latest(in: zone) } ?? 0
+            if wait.options.contains(.mayBeRounded), Double(present) == Double(asked.latest) {
+                asked.latest = present
+            }
             if let env = target.env { waiter.env = env }
             var polled = PolledApp(
                 app: target.app, isNodesApp: target.isNodesApp, isDenied: asked.isDenied,
@@ -41,9 +46,7 @@ extension Watches {
             }
             if !wait.options.contains(.hasOwnList), !asked.isDenied, !target.isNodesApp {
                 polled.reader = readiness.reader(
-                    with: asked.latest,
-                    present: target.app.map { registry.apps[Int($0)].latest(in: waiter.zone) } ?? 0,
-                    at: step.moment)
+                    with: asked.latest, present: present, at: step.moment)
             }
             let withheld = withholding(of: polled, registry, at: now)
             if let withheld, withheld.cause == .protection { return withheld.outcome }

@@ -15,7 +15,7 @@ package final class ReplyHead: Sendable {
     private let isGzipped: Bool
     private static let dateName = "Date: "
 
-    /// `headers` must not contain Date, Content-Length, Vary or Connection: the engine adds them.
+    /// The engine adds Date, Content-Length, Connection and `Vary: Accept-Encoding` to `headers`.
     /// An empty `contentType` is left out. A control byte in a text is a programming error and
     /// traps.
     package init(
@@ -38,6 +38,12 @@ package final class ReplyHead: Sendable {
         self.init(plain, adding: ("Content-Encoding", "gzip"))
     }
 
+    package convenience init(_ head: ReplyHead, status: Int, reason: String) {
+        self.init(
+            status: status, reason: reason, contentType: "", headers: head.fields,
+            closes: head.closes)
+    }
+
     package init(_ head: ReplyHead, adding field: Headers.Field) {
         (status, closes, hasBody) = (head.status, head.closes, head.hasBody)
         (reason, fields) = (head.reason, head.fields + [field])
@@ -47,6 +53,8 @@ package final class ReplyHead: Sendable {
         lines.append(Self.dateName.utf8.span)
         text = lines
     }
+
+    package var headers: Headers { Headers(fields) }
 
     /// Whether a reply with a body of this length has a Vary header. A cache must know of the other
     /// variant, whichever it gets (RFC 9110 12.5.5).

@@ -1,30 +1,55 @@
-extension Request {
-    /// Whether the client has sent `Prefer: http-status` (RFC 7240), and so wants an error's code
-    /// as the HTTP status too.
-    @inline(__always)
-    package var prefersStatus: Bool {
-        let isUsual = withHeader("Prefer") { value -> Bool? in
-            guard let value else { return nil }
-            let usual = Self.statusPreference
-            return value.count == usual.count && usual.indices.allSatisfy { value[$0] == usual[$0] }
+/// What a client asks for in the header `Prefer` (RFC 7240).
+package struct Preferences: Equatable, Sendable {
+    /// `http-status`: an error's code is to be the HTTP status too.
+    package var wantsStatus = false
+    /// `wait=N`. A value that is no whole number counts as none.
+    package var waitSeconds: Int?
+
+    package init() {}
+
+    /// Reads one line of the header. Of two preferences with one name, the first counts.
+    package mutating func add(_ line: Span<UInt8>) {
+        var index = 0
+        while index < line.count {
+            let name = Self.word(in: line, from: index)
+            if line.hasAnyCase("http-status", at: name) { wantsStatus = true }
+            if line.hasAnyCase("wait", at: name), waitSeconds == nil {
+                let value = line.extracting(Self.word(in: line, from: name.upperBound))
+                waitSeconds = UInt32(FieldLine.text(value)).map(Int.init)
+            }
+            index = name.upperBound
+            while index < line.count, line[index] != UInt8(ascii: ",") { index += 1 }
+            index += 1
         }
-        return isUsual.map { $0 || listsStatusPreference } ?? false
     }
 
-    private static let statusPreference = Array("http-status".utf8)
-
-    private var listsStatusPreference: Bool {
-        allHeaders.fields.filter { $0.name.lowercased() == "prefer" }
-            .flatMap { $0.value.lowercased().split(separator: ",") }
-            .contains { $0.split(whereSeparator: " \t;=".contains).first == "http-status" }
+    private static func word(in line: Span<UInt8>, from index: Int) -> Range<Int> {
+        func isFiller(_ byte: UInt8) -> Bool {
+            byte <= UInt8(ascii: " ") || byte == UInt8(ascii: "=") || byte == UInt8(ascii: "\"")
+        }
+        var start = index
+        while start < line.count, isFiller(line[start]) { start += 1 }
+        var end = start
+        while end < line.count, !isFiller(line[end]), line[end] != UInt8(ascii: ","),
+            line[end] != UInt8(ascii: ";")
+        {
+            end += 1
+        }
+        return start..<end
     }
 }
 
-extension ReplyHead {
-    /// The head for a client that `prefersStatus`. The code -304 is no error, and keeps its body.
-    package func showing(code: Int) -> ReplyHead {
-        guard status == 200, (-599 ... -400).contains(code) else { return self }
-        return ReplyHead(
-            status: -code, reason: "Error", contentType: "", headers: fields, closes: closes)
+extension Request {
+    @inline(__always)
+    package var preferences: Preferences {
+        withHeader("Prefer") { $0 == nil } ? Preferences() : readPreferences()
+    }
+
+    private func readPreferences() -> Preferences {
+        var preferences = Preferences()
+        forEachHeader { name, value in
+            if name.hasAnyCase("Prefer", at: name.indices) { preferences.add(value) }
+        }
+        return preferences
     }
 }

@@ -61,11 +61,15 @@ package enum Method: String, Sendable {
         return try unsafe read(value.span)
     }
 
+    func forEachHeader(_ use: (_ name: Span<UInt8>, _ value: Span<UInt8>) -> Void) {
+        parsed.forEachHeader(use)
+    }
+
     /// A copy of all headers, in their order.
     package var allHeaders: Headers {
         var fields: [Headers.Field] = []
         fields.reserveCapacity(FieldLine.usualHeaderCount)
-        parsed.forEachHeader { fields.append((FieldLine.text($0), FieldLine.text($1))) }
+        forEachHeader { fields.append((FieldLine.text($0), FieldLine.text($1))) }
         return Headers(fields)
     }
 

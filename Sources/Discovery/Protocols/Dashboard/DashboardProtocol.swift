@@ -29,7 +29,7 @@ package struct DashboardProtocol: RegistryProtocol {
                 .response(file)
             }
         }
-        routes.append(NativeProtocol.openAPIRoute(at: "/openapi.json"))
+        routes.append(OpenAPIFile.route(at: "/openapi.json", in: context))
         for index in routes.indices { routes[index].isPublic = true }
         routes += PageQuery.Page.allCases.map { page in
             HTTPRoute("ui/\(page)", [.get, .head], "/ui/\(page)", .inspect, encoder: status) {

@@ -68,7 +68,7 @@ struct ImportedQuery: TruncationReporter {
                 }
             }
             body.bytes.append(isDigestOnly ? "]}}" : #"],"truncated":\#(isTruncated)}}"#)
-            return ResponseHead(status: 200, contentType: ResponseHead.json, code: .outcome(0))
+            return NativeHeads.read
         }
     }
 }

@@ -1,12 +1,14 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
+internal import DiscoveryShared
 package import DiscoveryWire
 
 /// Decodes the requests of one loop, and keeps its buffers between them.
 package final class NativeDecoder {
     private var reader: RequestReader
     private let peers: AnyEncoder
+    private let balancers = EncoderPool()
 
     package init(_ context: ProtocolContext, shape: InstancesShape = .byZone) {
         reader = RequestReader(settings: context.wire, shape: shape)
@@ -25,7 +27,7 @@ package final class NativeDecoder {
             [self] request, _, batch throws(Rejection) in
             try decode(request, route, into: &batch)
         }
-        served.warnsOfPassword = true
+        (served.warnsOfPassword, served.native) = (true, route)
         return served
     }
 
@@ -42,6 +44,10 @@ package final class NativeDecoder {
             return .operation(operation)
         }
         let isPost = route.isPost
+        var wait: RequestReader.Wait?
+        if route.mayWait, let seconds = request.preferences.waitSeconds {
+            wait = .init(seconds: seconds, known: request.knownTimestamp)
+        }
         return try request.withTarget { _, query throws(Rejection) in
             try request.withBody { body throws(Rejection) in
                 // The reader needs only one of the two headers, and ignores the other.
@@ -49,26 +55,25 @@ package final class NativeDecoder {
                     header throws(Rejection) in
                     let (operation, format) = try reader.read(
                         route: route, query: query, body: body, contentType: header,
-                        holdHeader: header, into: &batch)
-                    return .operation(operation, Self.encoder(format, for: request))
+                        holdHeader: header, wait: wait, into: &batch)
+                    return .operation(operation, encoder(format, for: request))
                 }
             }
         }
     }
 
     /// Nil: that of the route.
-    private static func encoder(_ format: ResponseFormat, for request: borrowing Request)
-        -> AnyEncoder?
-    {
+    private func encoder(_ format: ResponseFormat, for request: borrowing Request) -> AnyEncoder? {
         switch format {
         case .plain: nil
-        case .poll where hasPassword(request), .polls where hasPassword(request),
-            .deltas where hasPassword(request):
+        case .balance: balancers.shared(NativeEncoder(format: format))
+        case .poll where Self.hasPassword(request), .polls where Self.hasPassword(request),
+            .deltas where Self.hasPassword(request):
             AnyEncoder(
                 NativeEncoder(
                     format: format, hidesNodeAddresses: true,
-                    readsEitherShape: isOfBlademaster(request)))
-        case .polls where isOfBlademaster(request): NativeEncoder.blademasterPolls
+                    readsEitherShape: Self.isOfBlademaster(request)))
+        case .polls where Self.isOfBlademaster(request): NativeEncoder.blademasterPolls
         default: NativeEncoder.shared(for: format)
         }
     }

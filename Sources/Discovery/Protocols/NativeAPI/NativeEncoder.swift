@@ -30,9 +30,7 @@ struct NativeEncoder: ResponseEncoder {
                     try AppFragment.member(style(of: view)).append(of: view, to: &body)
                 }
             }
-            return ResponseHead(
-                NativeHeads.head(code: format.code(of: outcome)),
-                lists: Self.statedLists(views, missing))
+            return ResponseHead(head(for: outcome), lists: Self.statedLists(views, missing))
         case .everything(let view):
             try body.stream { out, spill throws(MemoryShortage) in
                 try RegistryWriter.append(view, as: format, to: &out, spill)
@@ -41,11 +39,24 @@ struct NativeEncoder: ResponseEncoder {
             body.lists = BodyCache.of(view.attachment)?.lists
             return try body.respond(from: CallerList.self, .init(), of: view) { list, body in
                 ResponseWriter.append(report, among: list.callers, to: &body.bytes)
-                return NativeHeads.head(code: 0)
+                return NativeHeads.read
             }
         default: ResponseWriter.append(outcome, as: format, to: &body.bytes)
         }
-        return NativeHeads.head(code: format.code(of: outcome))
+        return head(for: outcome)
+    }
+
+    @inline(__always)
+    fileprivate func head(for outcome: Outcome) -> ResponseHead {
+        if case let code = format.code(of: outcome), code != 0 { return NativeHeads.failed(code) }
+        switch (outcome, format) {
+        case (.renewed, _), (.done, _), (.drained, _), (.steered, _): return NativeHeads.written
+        case (.apps(let views, _), .fetch), (.apps(let views, _), .balance):
+            return NativeHeads.tagged(views[0].latest)
+        case (.apps(let views, _), .polls) where views.contains(where: \.dependsOnSDK):
+            return NativeHeads.readBySDK
+        default: return NativeHeads.read
+        }
     }
 
     private static func statedLists(_ views: [AppView], _ missing: [MissingApp])
@@ -80,11 +91,7 @@ struct NativeEncoder: ResponseEncoder {
         if hidesNodeAddresses, case let key = view.app.packed, Node.isNodesApp(key.span) {
             style.insert(.withoutAddresses)
         }
-        if readsEitherShape,
-            view.schedule?.isShapeGuessed == true || view.schedule?.arrayRules != nil
-        {
-            style.insert(.forEitherShape)
-        }
+        if readsEitherShape, view.dependsOnSDK { style.insert(.forEitherShape) }
         return style
     }
 
@@ -118,6 +125,13 @@ struct NativeEncoder: ResponseEncoder {
     }
 }
 
+extension AppView {
+    /// Whether the Go SDK and kratos before 2.0 get the schedule in another shape than others do.
+    fileprivate var dependsOnSDK: Bool {
+        schedule?.isShapeGuessed == true || schedule?.arrayRules != nil
+    }
+}
+
 /// For `nodes` and `exchange`. Their headers name the node, so that peers see that it is no
 /// bilibili node.
 struct PeerEncoder: ResponseEncoder {
@@ -134,7 +148,7 @@ struct PeerEncoder: ResponseEncoder {
         let identity = (NodeHeader.name, NodeHeader.value(id))
         nodes = ResponseHead(
             status: 200, contentType: ResponseHead.json,
-            headers: [status, NativeHeads.trace, identity])
+            headers: [status, NativeHeads.trace, identity, NativeConventions.cacheControl])
         notReady = ResponseHead(
             status: 200, contentType: ResponseHead.json,
             headers: [NativeHeads.status(Refusal.notReady.code), NativeHeads.trace, identity],
@@ -154,7 +168,7 @@ struct PeerEncoder: ResponseEncoder {
         case .nodes: nodes
         case .refused(.notReady, _): notReady
         case .exchanged: exchanged
-        default: NativeHeads.head(code: ResponseFormat.plain.code(of: outcome))
+        default: NativeEncoder(format: .plain).head(for: outcome)
         }
     }
 

@@ -1,4 +1,3 @@
-internal import CDiscoveryOpenAPI
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 package import DiscoveryProtocolKit
@@ -25,28 +24,17 @@ package struct NativeProtocol: RegistryProtocol {
     package func routes(in context: ProtocolContext) -> [HTTPRoute] {
         let decoder = NativeDecoder(context, shape: shape)
         let routes = Route.allCases.map { route in
-            switch route {
-            case .status: StatusQuery.route(at: route.path, in: context)
-            case .search: SearchQuery.route(in: context)
-            case .imported: ImportedQuery.route
-            case .drains: DrainsQuery.route
-            default: decoder.route(route, at: route.path)
-            }
+            var served =
+                switch route {
+                case .status: StatusQuery.route(at: route.path, in: context)
+                case .search: SearchQuery.route(in: context)
+                case .imported: ImportedQuery.route
+                case .drains: DrainsQuery.route
+                default: decoder.route(route, at: route.path)
+                }
+            served.native = route
+            return served
         }
-        return routes + [Self.openAPIRoute(at: "/discovery/openapi.json")]
-    }
-
-    package static func openAPIRoute(at path: String) -> HTTPRoute {
-        HTTPRoute("openapi", [.get], path, .query, encoder: AnyEncoder(StatusEncoder())) {
-            _, _, _ in .response(openAPI)
-        }
-    }
-
-    private static let openAPI = makeOpenAPI()
-
-    private static func makeOpenAPI() -> Response {
-        let text = unsafe String(cString: openapi_json())
-        let head = ResponseHead(status: 200, contentType: ResponseHead.json)
-        return Response(head, SharedBody(Array(text.utf8)))
+        return routes + [OpenAPIFile.route(at: "/discovery/openapi.json", in: context)]
     }
 }

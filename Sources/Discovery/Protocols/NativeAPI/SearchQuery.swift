@@ -42,6 +42,6 @@ struct SearchQuery: ResponseEncoder {
         try body.stream { out, spill throws(MemoryShortage) in
             try search.append(view, to: &out, spill)
         }
-        return NativeHeads.head(code: 0)
+        return NativeHeads.read
     }
 }

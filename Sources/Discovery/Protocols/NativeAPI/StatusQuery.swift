@@ -23,7 +23,7 @@ package enum StatusQuery {
                 return try NativeEncoder.shared(for: .plain).base.encode(outcome, into: &body)
             }
             body.bytes += status(facts).response.utf8
-            return NativeHeads.head(code: 0)
+            return NativeHeads.read
         }
 
         static func == (one: Encoder, other: Encoder) -> Bool { one.id == other.id }

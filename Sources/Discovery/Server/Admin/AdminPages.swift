@@ -63,6 +63,9 @@ struct AdminPages: Sendable {
         return login.refuse(request, need, peers, on: loop)
     }
 
+    /// The client ports serve this page too, because a load balancer may reach no other port.
+    func isReadiness(_ request: borrowing Request) -> Bool { page(of: request) == .ready }
+
     private func isReload(_ request: borrowing Request) -> Bool {
         request.method == .post && request.withTarget { path, _ in path.holds("/reload") }
     }

@@ -38,7 +38,10 @@ extension Gateway {
         switch responder.respond(to: outcome, with: request.encoder, gzip: request.acceptsGzip) {
         case .inBuffer(let own):
             guard let head = head(endingWith: own, request) else { return }
-            let body = responder.buffer
+            var body = responder.buffer
+            if let conventions = request.conventions, case .outcome(let code) = head.code {
+                body = conventions.explain(body, code: code) ?? body
+            }
             loop.reply(request.ticket, sent(head, to: request), body.span)
             count(head, for: request)
         case .shared(let response) where loop.sendsAtOnce(response.body):
@@ -86,8 +89,10 @@ extension Gateway {
     @inline(__always)
     private func sent(_ head: ResponseHead, to request: borrowing PendingRequest) -> ReplyHead {
         let http = stated(head, for: request.audience)
-        guard request.prefersStatus, case .outcome(let code) = head.code else { return http }
-        return http.showing(code: code)
+        guard let conventions = request.conventions, case .outcome(let code) = head.code else {
+            return http
+        }
+        return conventions.adapt(http, code: code)
     }
 
     /// Nil if the request goes on with another operation.

@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The way of HTTP requests to the node. One for each loop, on its thread.
@@ -59,7 +60,8 @@ final class Gateway {
         let (router, method) = (routers[request.listener], request.method)
         let (ticket, now) = (request.ticket, loop.monotonicNanoseconds)
         switch request.withTarget({ path, _ in router.find(method, path) }) {
-        case .failed where isAdmin: context.admin.answer(request, authorizer.peers, on: loop)
+        case .failed where isAdmin || context.admin.isReadiness(request):
+            context.admin.answer(request, authorizer.peers, on: loop)
         case .failed(let response, let row):
             let head = stated(response.head, for: audience(of: request, nil))
             loop.reply(ticket, head, response.body)
@@ -70,7 +72,9 @@ final class Gateway {
                 start: request.wasPostponed ? pending.start(inSlotOf: ticket) ?? now : now,
                 encoder: entry.route.encoder)
             entered.logsRefusal = entry.route.logsRefusals
-            entered.prefersStatus = request.prefersStatus
+            if let route = entry.route.native {
+                entered.conventions = NativeConventions(of: request, to: route)
+            }
             entered.audience = audience(of: request, entry)
             let mark = batch.mark
             do throws(Rejection) {

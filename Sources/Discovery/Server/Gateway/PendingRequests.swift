@@ -1,5 +1,6 @@
 internal import DiscoveryHTTP
 internal import DiscoveryProtocolKit
+internal import DiscoveryShared
 
 /// A request from its entry into the gateway until its exit. The node knows only its ticket.
 struct PendingRequest {
@@ -15,7 +16,7 @@ struct PendingRequest {
     var waitStart: UInt64?
     var acceptsGzip = false
     var logsRefusal = false
-    var prefersStatus = false
+    var conventions: NativeConventions?
     /// Nil unless the client has asked for a `NodeStatement`.
     var audience: StatementAudience?
     var sequel: Sequel?

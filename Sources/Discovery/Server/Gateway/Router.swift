@@ -59,6 +59,8 @@ final class Router {
     private let patterns: [Entry]
     private let errorHeaders: [HTTPHeader]
     private let notFound: Match
+    /// A 404 like any other, so that a probe of `/` keeps its result.
+    private let root: Match
 
     private static let bucketCount = 64
 
@@ -80,6 +82,10 @@ final class Router {
         self.errorHeaders = errorHeaders
         patterns = entries.filter { $0.route.path.contains("{") }
         notFound = .failed(Self.error(404, "404 page not found", errorHeaders), row: row("other"))
+        let greeting =
+            "404 page not found. This is a node of Discovery, a service registry. Its API is "
+            + "described at /discovery/openapi.json.\n"
+        root = .failed(Self.error(404, greeting, errorHeaders), row: row("other"))
     }
 
     /// A route without parameters wins over those with them, and of these the first. If no route
@@ -103,7 +109,7 @@ final class Router {
             let cleaned = PathText.cleaned(path)
             matches = literals(cleaned.span)
         }
-        guard let first = matches.first?.entry else { return notFound }
+        guard let first = matches.first?.entry else { return path.count > 1 ? notFound : root }
         if let match = matches.first(where: { $0.entry.route.methods.contains(method) }) {
             return .found(match.entry, match.parameters)
         }

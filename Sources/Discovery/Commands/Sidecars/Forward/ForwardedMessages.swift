@@ -18,7 +18,7 @@ enum ForwardedHeaders {
     static let ofRequestWithToken = Headers.Withheld(
         ofClient + ["Discovery-Token", "X-Consul-Token"])
     /// The loop writes these for the body that the client gets.
-    static let ofReply = Headers.Withheld(posing + ["Content-Encoding", "Vary", "Date"])
+    static let ofReply = Headers.Withheld(posing + ["Content-Encoding", "Date"])
 }
 
 extension AgentRequest {
@@ -47,8 +47,7 @@ extension AgentRequest {
         if hasToken, api is ConsulForwarding, query["token"] != nil {
             self = setting("token", to: nil)
         }
-        // The agent reads and remembers native responses with HTTP 200; see `Forwarder.respond`.
-        if route != nil { self.headers["Prefer"] = nil }
+        if let route { NativeForwarding.pass(request.preferences, to: route, in: &self.headers) }
         // Lists travel packed, also if the client gets them plain.
         if method == .get, request.acceptsGzip || (api as? EurekaForwarding)?.isDelta != true {
             self.headers["Accept-Encoding"] = "gzip"
@@ -59,8 +58,10 @@ extension AgentRequest {
 
 extension AgentResponse {
     init(_ reply: CallReply, in memory: MemoryBudget) {
+        // The loop says itself whether the client's body depends on `Accept-Encoding`.
+        let fields = reply.allHeaders.fields.filter { $0 != ("Vary", "Accept-Encoding") }
         self.init(
-            status: reply.status > 599 ? 502 : reply.status, headers: reply.allHeaders,
+            status: reply.status > 599 ? 502 : reply.status, headers: Headers(fields),
             body: SharedBody(taking: reply.body, in: memory), isPacked: reply.isGzipped)
         statement = headers[NodeStatement.header].map(NodeStatement.init(text:))
         headers.remove(ForwardedHeaders.ofReply)

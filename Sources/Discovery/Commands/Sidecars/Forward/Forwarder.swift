@@ -7,7 +7,7 @@ final class Forwarder: LoopDelegate {
     private struct Client {
         let ticket: Ticket
         let acceptsGzip: Bool
-        let prefersStatus: Bool
+        var conventions: NativeConventions?
     }
 
     private unowned let loop: EventLoop
@@ -70,9 +70,10 @@ final class Forwarder: LoopDelegate {
             return loop.reply(request.ticket, Self.unavailable, SharedBody(cause))
         }
         if forwarded.isWrite { request.markAsWrite() }
-        let client = Client(
-            ticket: request.ticket, acceptsGzip: request.acceptsGzip,
-            prefersStatus: request.prefersStatus)
+        var client = Client(ticket: request.ticket, acceptsGzip: request.acceptsGzip)
+        if let route = forwarded.route {
+            client.conventions = NativeConventions(of: request, to: route)
+        }
         run { step in
             let id = agent.receive(forwarded, in: &step)
             (clients[id], ids[client.ticket]) = (client, id)
@@ -154,16 +155,19 @@ final class Forwarder: LoopDelegate {
         guard let client = clients.removeValue(forKey: id) else { return }
         ids[client.ticket] = nil
         let unpacks = response.isPacked && !client.acceptsGzip
-        guard let body = bodies.shared(response.body, unpacks: unpacks) else {
+        guard var body = bodies.shared(response.body, unpacks: unpacks) else {
             let cause = "the node's gzip is broken, or too large for the memory that is left"
             return loop.reply(client.ticket, Self.unavailable, SharedBody(cause))
         }
         var head = ReplyHead(
             status: response.status, reason: response.status == 200 ? "OK" : "", contentType: "",
             headers: response.headers.fields)
-        if client.prefersStatus, let code = response.code { head = head.showing(code: code) }
-        loop.reply(
-            client.ticket, response.isPacked && !unpacks ? ReplyHead(gzipped: head) : head, body)
+        if let conventions = client.conventions, let code = response.code {
+            head = conventions.adapt(head, code: code)
+            body = conventions.explain(body.bytes, code: code).map { SharedBody($0) } ?? body
+        }
+        let isPacked = response.isPacked && !unpacks && head.status != 304
+        loop.reply(client.ticket, isPacked ? ReplyHead(gzipped: head) : head, body)
     }
 
     private func call(_ id: Int, _ request: AgentRequest, _ attempt: AgentStep.Attempt) {

@@ -6,6 +6,7 @@ enum FieldName: UInt8, CaseIterable {
     case latest, dirty, setTimestamp, replication, fromZone, format
     case seconds, reason, force, since, allZones, cursor
     case callers, shares, spillOver, allApps, machine, revoke, dryRun, kind, of, by
+    case weight, lease, check
 
     static let count = FieldName.allCases.count
 
@@ -45,6 +46,9 @@ enum FieldName: UInt8, CaseIterable {
         case .kind: "kind"
         case .of: "of"
         case .by: "by"
+        case .weight: "weight"
+        case .lease: "lease"
+        case .check: "check"
         }
     }
 
@@ -53,11 +57,7 @@ enum FieldName: UInt8, CaseIterable {
         switch self {
         case .env: "env is required; most clients take it from the variable DEPLOY_ENV"
         case .zone: "zone is required; most clients take it from the variable ZONE"
-        case .region, .appid, .hostname, .addrs, .version, .metadata, .status, .color, .latest,
-            .dirty, .setTimestamp, .replication, .fromZone, .format, .seconds, .reason, .force,
-            .since, .allZones, .cursor, .callers, .shares, .spillOver, .allApps, .machine, .revoke,
-            .dryRun, .kind, .of, .by:
-            "\(text) is required"
+        default: "\(text) is required"
         }
     }
 }
@@ -109,7 +109,7 @@ struct ShortName: Equatable {
     }
 }
 
-/// Finds a `FieldName` by its bytes: open addressing over 64 places, at most half of them used.
+/// Finds a `FieldName` by its bytes: open addressing over 64 places.
 struct FieldTable {
     private struct Place {
         var name = ShortName()

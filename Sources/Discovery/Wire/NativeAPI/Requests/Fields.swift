@@ -88,6 +88,11 @@ extension Fields {
         return flag(.fromZone) ? .otherZone : .client
     }
 
+    /// Whether the request has a parameter that only `register` and `edit` take.
+    var hasDeclarations: Bool {
+        !(first(.weight).isEmpty && first(.lease).isEmpty && first(.check).isEmpty)
+    }
+
     /// The value as a whole number; 0 if it is missing.
     func number(_ name: FieldName) throws(Rejection) -> Int64 {
         try number(name, at: first(name))
@@ -141,12 +146,30 @@ extension Fields {
         }
     }
 
-    /// Reads a list into `items`. Its values may be repeated parameters, joined by commas, or both;
-    /// empty ones are dropped. Returns how many parameters they were sent in.
+    /// Puts the items of each JSON array among these values in the place of that array.
+    mutating func expandArrays(of name: FieldName) throws(Rejection) {
+        func isArray(_ pair: Pair, in bytes: Span<UInt8>) -> Bool {
+            pair.name == name && QueryText.isArray(bytes.extracting(pair.value.range))
+        }
+        guard pairs.indices.contains(where: { isArray(pairs[$0], in: bytes.span) }) else { return }
+        for pair in exchange(&pairs, with: []) {
+            guard isArray(pair, in: bytes.span) else {
+                pairs.append(pair)
+                continue
+            }
+            let items = try QueryText.items(of: bytes.span.extracting(pair.value.range), name.text)
+            for item in items { append(name, Array(item.utf8)) }
+        }
+        isPrintable = false
+    }
+
+    /// Reads a list into `items`. Its values may be repeated parameters, JSON arrays, or joined by
+    /// commas; empty ones are dropped. Returns how many values there are before the split at commas.
     @discardableResult
-    func list(
+    mutating func list(
         _ name: FieldName, into items: inout [ByteRange], countMax: Int
     ) throws(Rejection) -> Int {
+        try expandArrays(of: name)
         items.removeAll(keepingCapacity: true)
         var valueCount = 0
         var found = 0

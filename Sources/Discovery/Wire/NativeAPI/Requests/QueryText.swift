@@ -29,3 +29,20 @@ package enum QueryText {
         return pairs
     }
 }
+
+extension QueryText {
+    /// Whether a value of a list is a JSON array of texts. An IPv6 address has no quote.
+    @inline(__always)
+    package static func isArray(_ value: Span<UInt8>) -> Bool {
+        value.count > 1 && value[0] == UInt8(ascii: "[") && value[1] == UInt8(ascii: "\"")
+    }
+
+    /// `name`: that of the parameter.
+    package static func items(of array: Span<UInt8>, _ name: String) throws(Rejection) -> [String] {
+        let items = try JSONTree.read(array, name).items
+        guard items.allSatisfy({ $0.textIfAny != nil }) else {
+            throw Rejection("\(name) must be an array of strings")
+        }
+        return items.map(\.text)
+    }
+}

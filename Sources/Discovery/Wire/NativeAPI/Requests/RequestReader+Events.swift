@@ -6,6 +6,7 @@ extension RequestReader {
         let appid = try fields.optional(.appid, limits)
         let env = try appid.isEmpty ? fields.optional(.env, limits) : fields.required(.env, limits)
         var kinds: Set<Event.Kind> = []
+        try fields.expandArrays(of: .kind)
         for pair in fields.pairs where pair.name == .kind {
             for name in text(pair.value).split(separator: ",") {
                 kinds.formUnion(try Event.Kind.named(String(name)))

@@ -1,7 +1,6 @@
 import DiscoveryCore
 
-/// Reads fetch, fetchs and balance. fetch and fetchs require env, appid and status, but no zone.
-/// balance requires env, appid and zone.
+/// Reads fetch, fetchs and balance. All require env and appid, and balance also a zone.
 extension RequestReader {
     func fetch(_ batch: inout Batch) throws(Rejection) -> Query {
         let env = try fields.required(.env, limits)
@@ -39,8 +38,7 @@ extension RequestReader {
     /// The statuses that are asked for, as bits: 1 up, 2 waiting. Other bits are ignored, as on
     /// bilibili nodes.
     private func statusMask() throws(Rejection) -> UInt8 {
-        let range = fields.first(.status)
-        if range.isEmpty { throw Rejection(FieldName.status.missing) }
+        if fields.first(.status).isEmpty { return InstanceStatus.up.mask }
         let value = try fields.number(.status)
         guard value > 0, value & 3 != 0 else {
             throw Rejection("status must be 1 (up), 2 (waiting) or 3 (both), got \(value)")

@@ -61,15 +61,39 @@ extension RequestReader {
         var metadata = try colored()
         let text = fields.first(.metadata)
         try fields.checkLength(.metadata, text, bytesMax: limits.metadataBytesMax)
-        // After `color`, so that a color in the metadata wins: of equal keys the last counts.
+        // Of equal keys the last counts. So the metadata wins over `color`, and loses to `declared`.
         switch try MetadataReader.read(fields.bytes.span.extracting(text.range), limits) {
         case .nothing, .null: break
         case .entries(let entries): metadata = metadata.isEmpty ? entries : metadata + entries
         }
+        if fields.hasDeclarations { metadata = try declared(after: metadata) }
         let content = InstanceContent(
             region: array(region), version: array(version), addrs: addrs, metadata: metadata)
         guard let content else { throw Rejection("the instance is too large") }
         return content
+    }
+
+    /// Adds the entries that `weight`, `lease` and `check` stand for. A check may contain commas.
+    private mutating func declared(after metadata: [InstanceContent.Entry]) throws(Rejection)
+        -> [InstanceContent.Entry]
+    {
+        try fields.expandArrays(of: .check)
+        let checks = fields.pairs.filter { $0.name == .check && !$0.value.isEmpty }
+        var given: [(key: String, name: FieldName, value: ByteRange)] = [
+            ("weight", .weight, fields.first(.weight)),
+            (Declarations.leaseKey, .lease, fields.first(.lease)),
+        ]
+        given += checks.enumerated().map { (Declarations.checkKey(at: $0), .check, $1.value) }
+        var entries = metadata
+        for (key, name, value) in given where !value.isEmpty {
+            try fields.checkLength(name, value, bytesMax: limits.fieldBytesMax)
+            entries.append(.init(key: Array(key.utf8), value: array(value)))
+        }
+        let size = entries.reduce(0) { $0 + $1.key.count + $1.value.count }
+        guard entries.count <= limits.metadataEntriesMax, size <= limits.metadataBytesMax else {
+            throw Rejection("the metadata leaves no room for weight, lease and check")
+        }
+        return entries
     }
 
     /// bilibili nodes send addresses joined by commas. Clients send them joined or repeated.

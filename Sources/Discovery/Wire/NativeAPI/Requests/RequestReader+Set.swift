@@ -28,7 +28,7 @@ extension RequestReader {
 
     /// Whether all that the request may want to set is in unknown parameters.
     private var setsOnlyUnknown: Bool {
-        fields.unknownName != nil && !fields.first(.hostname).isEmpty
+        (fields.unknownName != nil || fields.hasDeclarations) && !fields.first(.hostname).isEmpty
             && [.status, .metadata, .color].allSatisfy { fields.first($0).isEmpty }
     }
 

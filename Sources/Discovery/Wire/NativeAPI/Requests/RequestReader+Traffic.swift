@@ -68,7 +68,9 @@ extension RequestReader {
 
     /// A rule without a payload and without an end, or the end of a rule.
     func lastingRule() throws(Rejection) -> OperatorRule {
-        if fields.unknownName != nil { throw Rejection("the request has an unknown parameter") }
+        if fields.unknownName != nil || fields.hasDeclarations {
+            throw Rejection("the request has an unknown parameter")
+        }
         let reason = fields.first(.reason)
         try fields.check(.reason, reason, bytesMax: OperatorRule.reasonBytesMax)
         let length = try strictFlag(.revoke) ? .zero : OperatorRule.endless

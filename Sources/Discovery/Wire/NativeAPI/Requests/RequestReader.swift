@@ -6,6 +6,16 @@ package import DiscoveryCore
 /// and polls of the usual size allocate nothing. The files named after the requests hold its other
 /// parts.
 package struct RequestReader: ~Copyable {
+    /// The headers with which a client waits by HTTP's own conventions.
+    package struct Wait {
+        /// From `Prefer: wait`.
+        let seconds: Int
+        /// The timestamp in `If-None-Match`; 0 if there is none.
+        let known: Int64
+
+        package init(seconds: Int, known: Int64) { (self.seconds, self.known) = (seconds, known) }
+    }
+
     let settings: WireSettings
     private let shape: InstancesShape
     var fields = Fields()
@@ -33,7 +43,8 @@ package struct RequestReader: ~Copyable {
     /// `x1-bmspy-timeout`.
     package mutating func read(
         route: Route, query: Span<UInt8>, body: Span<UInt8>,
-        contentType: Span<UInt8>?, holdHeader: Span<UInt8>?, into batch: inout Batch
+        contentType: Span<UInt8>?, holdHeader: Span<UInt8>?, wait: Wait? = nil,
+        into batch: inout Batch
     ) throws(Rejection) -> (operation: Operation, format: ResponseFormat) {
         fields.removeAll()
         if route != .exchange {
@@ -41,7 +52,8 @@ package struct RequestReader: ~Copyable {
             try form.read(query, into: &fields, limits: limits)
         }
         do throws(Rejection) {
-            return try operation(of: route, body, holdHeader, &batch)
+            let hold = route.isPost ? .zero : hold(holdHeader, wait)
+            return try operation(of: route, body, hold, known: wait?.known, &batch)
         } catch {
             // Unknown parameters are skipped, so the error itself names only the consequence.
             guard route.isPost, let name = fields.unknownName else { throw error }
@@ -55,9 +67,10 @@ package struct RequestReader: ~Copyable {
         }
     }
 
+    /// `known`: as in `Wait`; nil if the client has not asked to wait.
     @inline(__always)
     private mutating func operation(
-        of route: Route, _ body: Span<UInt8>, _ holdHeader: Span<UInt8>?, _ batch: inout Batch
+        of route: Route, _ body: Span<UInt8>, _ hold: TimeSpan, known: Int64?, _ batch: inout Batch
     ) throws(Rejection) -> (operation: Operation, format: ResponseFormat) {
         switch route {
         case .register: return (.register(try registration()), .plain)
@@ -65,7 +78,8 @@ package struct RequestReader: ~Copyable {
         case .cancel: return (.cancel(try cancellation(&batch)), .plain)
         case .set: return (.set(try setting()), .plain)
         case .fetch:
-            return (.query(try fetch(&batch).with(weights: .ignored)), .fetch(requestedShape))
+            let query = waiting(try fetch(&batch), since: known, for: hold, &batch)
+            return (.query(query.with(weights: .ignored)), .fetch(requestedShape))
         case .fetchs:
             let query = try fetchMany(&batch).with(weights: .ignored)
             return (.query(query), asks(for: "liveness") ? .liveness : .fetchs(requestedShape))
@@ -74,21 +88,22 @@ package struct RequestReader: ~Copyable {
                 asks(for: "registered") ? .registered : asks(for: "held") ? .held : .plain
             let query = Query(.everything, needsAllInstances: true)
             return (.query(query.with(weights: .ignored)), format)
-        case .poll: return (.query(try poll(holdHeader, &batch)), .poll)
+        case .poll: return (.query(try poll(hold, &batch)), .poll)
         case .polls:
-            let query = try polls(holdHeader, &batch)
+            let query = try polls(hold, &batch)
             if fields.first(.cursor).isEmpty { return (.query(query), .polls) }
             // The Swift library and `discovery watch` are the clients that ask for deltas.
             return (.query(query.with(weights: .followed)), .deltas)
         case .balance:
-            let (query, zone) = try balance(&batch)
+            let (read, zone) = try balance(&batch)
+            let query = waiting(read, since: known, for: hold, &batch)
             return (.query(query.with(weights: .followed)), .balance(zone: zone))
         case .nodes: return (.nodes(ofAllZones: fields.flag(.allZones)), .plain)
         case .drain: return (.drain(try drainRequest()), .plain)
         case .undrain: return (.drain(try undrainRequest()), .plain)
         case .drains: return (.drains, .plain)
         case .why: return (.why(try eventQuery()), .plain)
-        case .events: return (.events(try feedQuery(hold: hold(holdHeader))), .plain)
+        case .events: return (.events(try feedQuery(hold: hold)), .plain)
         case .consumers: return (.consumers(try consumerQuery()), .plain)
         case .schedule: return (.steer(try scheduleRequest()), .plain)
         case .evacuate: return (.steer(try evacuateRequest()), .plain)

@@ -55,6 +55,13 @@ package enum Route: UInt8, CaseIterable, Sendable {
 
     package var path: String { "/discovery/" + name }
 
+    package init?(path: String) {
+        guard let route = Self.byPath[path] else { return nil }
+        self = route
+    }
+
+    private static let byPath = Dictionary(allCases.map { ($0.path, $0) }) { $1 }
+
     /// How many seconds a working node may take. `discovery forward` then asks the next node, and a
     /// command waits a little longer.
     package var seconds: Int {
@@ -70,6 +77,23 @@ package enum Route: UInt8, CaseIterable, Sendable {
         // A held request for events may then wait for the peers.
         case .events, .search: 60
         case .fetchAll: 120
+        }
+    }
+
+    /// Whether the response has a `ListTag`.
+    package var hasTag: Bool { self == .fetch || self == .balance }
+
+    /// Whether a node can hold the request until something changes.
+    package var mayWait: Bool { hasTag || self == .poll || self == .polls || self == .events }
+
+    /// What the code -404 means.
+    package var absence: String {
+        switch self {
+        case .renew: "this node does not know the instance: register it again"
+        case .cancel, .edit: "this node does not know the instance"
+        case .fetch: "the app has no instance, or none in this zone"
+        case .undrain: "there is no such drain"
+        default: isPost ? "there is no such traffic rule" : "the app has no instance"
         }
     }
 

@@ -69,7 +69,7 @@ extension Agent {
     private mutating func responseAtDeadline(
         to request: AgentRequest, _ kind: RequestKind, at now: Instant
     ) -> AgentResponse? {
-        guard case .list(let read) = kind else { return .native(-304) }
+        guard case .list(let read) = kind, request.route == nil else { return .native(-304) }
         guard let list = lists[read.key], list.version == read.known || list.response.isNotFound
         else { return nil }
         return lists.serve(read.key, to: request, at: now)

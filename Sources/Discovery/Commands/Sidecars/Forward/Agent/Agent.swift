@@ -68,7 +68,10 @@ struct Agent {
         guard var call = calls.removeValue(forKey: id) else { return }
         defer { advance(in: &step) }
         var response = response
-        if call.request.route != nil { response.code = response.nativeCode }
+        if call.request.route != nil {
+            response.restoreNativeForm()
+            response.code = response.nativeCode
+        }
         response.source = nodes.source(of: response, to: call.request, from: call.node)
         if case .probe = call.purpose { return takeProbe(response, call, in: &step) }
         switch response.source {

@@ -18,13 +18,13 @@ struct ListKey: Hashable, Sendable {
     /// `dialect`: the beginning of a user agent that gets other responses.
     init(
         _ path: some StringProtocol, _ query: AgentRequest.Pairs, of request: AgentRequest,
-        dialect: String? = nil, accept: String? = nil
+        dialect: String? = nil, accept: String? = nil, prefer: String? = nil
     ) {
         // Tags are a set. Other parameters keep their order, because the first value counts.
         let pairs = query.sorted { $0.name < $1.name || $0.name == "tag" && $0 < $1 }
         target = pairs.isEmpty ? String(path) : "\(path)?\(FormText.join(pairs))"
         (headers, audience) = (request.tokens, .client(request.client))
-        if let accept { headers["accept"] = accept }
+        (headers["accept"], headers["prefer"]) = (accept, prefer)
         if let dialect, request.headers["User-Agent"]?.hasPrefix(dialect) == true {
             headers["user-agent"] = dialect
         }

@@ -119,6 +119,8 @@ struct RememberedLists {
         }
         guard hasLists || response.code == -304 else { return }
         switch kind {
+        case .list(let read) where response.code == -304:
+            _ = enter(read.key, statement, asked: asked, at: now)
         case .list(let read):
             let version = statement.lists.first?.version ?? 0
             let key = enter(read.key, statement, asked: asked, at: now)

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Synchronization
 
@@ -12,17 +13,17 @@ struct NativeForwarding: ForwardedProtocol {
 
     let route: Route?
 
-    private static let routes = Dictionary(Route.allCases.map { ($0.path, $0) }) { $1 }
     /// Only its buffers outlast a request. A new reader would cost more than the reading.
     private static let reader = Mutex(RequestReader())
     private static let usualLease = NodeSettings().lease
 
-    init(path: String) { route = Self.routes[path] }
+    init(path: String) { route = Route(path: path) }
 
     func kind(of request: AgentRequest) -> RequestKind {
         guard let route, request.method == (route.isPost ? .post : .get) else { return .other }
         switch route {
-        case .fetch, .fetchs, .balance, .nodes: return .list(ListRead(key: Self.key(of: request)))
+        case .fetch, .fetchs, .balance, .nodes:
+            return .list(ListRead(key: Self.key(of: request), known: Self.known(by: request)))
         case .poll, .polls, .renew, .register, .cancel, .set, .edit: break
         default: return .other
         }
@@ -68,17 +69,41 @@ struct NativeForwarding: ForwardedProtocol {
         return String(decoding: Array(parts.joined(separator: ", ".utf8)), as: UTF8.self)
     }
 
-    /// Apps are a set, however they are written.
+    /// Apps are a set, however they are written. A client that waits gets an empty list where
+    /// others get -404, so its lists are its own.
     private static func key(of request: AgentRequest) -> ListKey {
-        let query = request.query.filter { !$0.value.isEmpty && $0.name != "hostname" }
-        guard request.route == .fetchs else { return ListKey(request.path, query, of: request) }
-        let apps = query.filter { $0.name == "appid" }.flatMap { $0.value.split(separator: ",") }
-        let joined = ("appid", Set(apps).sorted().joined(separator: ","))
-        return ListKey(request.path, query.filter { $0.name != "appid" } + [joined], of: request)
+        var query = request.query.filter { !$0.value.isEmpty && $0.name != "hostname" }
+        if request.route == .fetchs {
+            let apps = query.filter { $0.name == "appid" }.flatMap {
+                $0.value.split(separator: ",")
+            }
+            query.removeAll { $0.name == "appid" }
+            query.append(("appid", Set(apps).sorted().joined(separator: ",")))
+        }
+        let prefer = request.headers["Prefer"] == nil ? nil : "wait=0"
+        return ListKey(request.path, query, of: request, prefer: prefer)
+    }
+
+    private static func known(by request: AgentRequest) -> Int64 {
+        request.headers["If-None-Match"].map { ListTag.latest(in: $0.utf8.span) } ?? 0
+    }
+
+    /// The agent reads and remembers responses with HTTP 200, so `Forwarder.respond` applies the
+    /// client's conventions. Only a wait is passed on, and also as the time-out that a node of any
+    /// release reads.
+    static func pass(_ preferences: Preferences, to route: Route, in headers: inout Headers) {
+        let waits = route.hasTag && preferences.waitSeconds != nil
+        headers["Prefer"] = waits ? preferences.waitSeconds.map { "wait=\($0)" } : nil
+        if !waits { headers["If-None-Match"] = nil }
+        guard route.mayWait, let seconds = preferences.waitSeconds else { return }
+        let own = headers[holdHeader].flatMap { Int($0) }.flatMap { $0 > 0 ? $0 : nil }
+        headers[holdHeader] = "\(min(own ?? .max, seconds * 1_000 + 20))"
     }
 
     func hold(of request: AgentRequest) -> TimeSpan? {
-        guard route == .poll || route == .polls || route == .events else { return nil }
+        guard let route, route.mayWait, !route.hasTag || Self.known(by: request) > 0 else {
+            return nil
+        }
         return AgentRequest.hold(
             milliseconds: request.headers[Self.holdHeader].flatMap { Int64($0) })
     }
@@ -99,6 +124,11 @@ struct NativeForwarding: ForwardedProtocol {
     /// `polls` would say nothing about an app that the node does not have. But only `polls` gives a
     /// list in the `dialect`.
     func refresh(_ request: AgentRequest, after version: Int64, isOutdated: Bool) -> AgentRequest {
+        if request.headers["Prefer"] != nil, version > 0 {
+            var conditional = request
+            conditional.headers["If-None-Match"] = ListTag.text(of: version)
+            return conditional
+        }
         guard route == .polls else { return request }
         let needsPolls =
             isOutdated && request.headers["User-Agent"]?.hasPrefix(Self.dialect) == true
@@ -114,10 +144,24 @@ extension AgentResponse {
         let start = #"{"code":\#(code),"message":\#(message),"ttl":1"#
         let parts = [SharedBody(start + (data.isEmpty ? "" : #","data":"#))] + data
         var response = AgentResponse(
-            headers: ["Content-Type": json, "Kratos-Status-Code": "\(code)"],
+            headers: Headers([
+                ("Content-Type", json), ("Kratos-Status-Code", "\(code)"),
+                NativeConventions.cacheControl, NativeConventions.vary,
+            ]),
             body: SharedBody(joining: parts + [SharedBody("}")]))
         response.code = code
         return response
+    }
+
+    /// Takes back what `NativeConventions` has done at a node for a client that waits.
+    mutating func restoreNativeForm() {
+        guard let statement, status != 200 else { return }
+        if status == 304 {
+            self = .native(-304)
+            self.statement = statement
+        } else if headers["Content-Type"] == Self.json {
+            status = 200
+        }
     }
 
     /// The code of the envelope; nil if there is none. Nodes leave the header out only for -400.
