@@ -85,7 +85,7 @@ enum Scenario: String, CaseIterable {
     case precision, renew, fetch, register, park, wake, scale, loops, mallocs, cluster, store
     case rights, tls, crash, checks, deploy, floods, queue, consul, dns, catalogs,
         streams, evacuation, splits, pods, mirror, forward, visibility, paced, changes, crowd, soak
-    case routes, lists
+    case routes, lists, conditional
 
     /// The compiler optimises for size whatever these leave out.
     static let training: [Scenario] = [
@@ -107,6 +107,7 @@ extension Bench {
         case .register: return try withEachEngine { try $0.register() }
         case .park: return try withEachEngine { try $0.park() }
         case .wake: return try withEachEngine { try $0.wake() }
+        case .conditional: return try conditional()
         case .lists: return try lists()
         case .scale: return try scale()
         case .loops: return try loops()

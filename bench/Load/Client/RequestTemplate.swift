@@ -157,6 +157,14 @@ struct Fleet {
                 + "&latest_timestamp=\(timestamp)", gzip: gzip ?? (perApp <= 20))
     }
 
+    /// A conditional request of a standard HTTP client, which hangs like `polls`.
+    func wait(for route: String, since timestamp: Int) -> RequestTemplate {
+        RequestTemplate(
+            "GET /discovery/\(route)?appid=\(appid)&env=dev&hostname=watcher-{N}&zone=\(zone) "
+                + "HTTP/1.1\r\nHost: 127.0.0.1:7171\r\nUser-Agent: bench\r\nAccept: */*\r\n"
+                + "If-None-Match: W/\"\(timestamp)\"\r\nPrefer: wait=30\r\n\r\n")
+    }
+
     private var identity: String {
         "appid=\(appid)&env=dev&hostname=\(hostname)&region=sh&zone=\(zone)"
     }

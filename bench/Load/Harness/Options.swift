@@ -63,6 +63,7 @@ struct Options {
           register   new instances in apps of 10 and in an app of 10,000
           park       memory and idle CPU of hanging polls; hanging up
           wake       one change, all waiters answered; against the baseline, or --other PATH
+          conditional  memory and wake-up of requests with If-None-Match; against long polls
           lists      polls with gzip for 50 apps or a large app, against only writing the bytes
           scale      memory and renew rate with many instances
           loops      pipelined renewals with two loops against one
