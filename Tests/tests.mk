@@ -126,8 +126,8 @@ chaos: deps .build-interop/installed
 
 .build-interop/installed: Tests/System/Interop/install.sh
 	$(APT_INSTALL) bind9-dnsutils curl dnsmasq-base haproxy iproute2 libfaketime luajit \
-	    nftables nginx-light python3-dnspython python3-pip python3-pytest python3-pytest-xdist \
-	    python3-yaml unbound wrk
+	    jq nftables nginx-light nodejs python3-dnspython python3-pip python3-pytest \
+	    python3-pytest-xdist python3-yaml unbound wrk
 	Tests/System/Interop/install.sh '$(abspath .build-interop)'
 
 # Build a program with the Swift library outside the checkout, and run it against a node.

@@ -62,6 +62,7 @@ nav:
       - Problems: reference/problems.md
       - Metrics: reference/metrics.md
       - HTTP API: reference/http-api.md
+      - API for SDKs: reference/sdk-api.md
       - Routes: reference/routes.md
       - Client settings: reference/client-settings.md
       - Consul: reference/consul.md

@@ -30,7 +30,7 @@ final class WatcherChecker: Checker {
         return nil
     }
 
-    /// http-api.md: the empty list may come only at the end of the next poll's wait, and does not
+    /// sdk-api.md: the empty list may come only at the end of the next poll's wait, and does not
     /// come for a timestamp of 0.
     private func missesEmptyList(_ watcher: Watcher, _ world: World) -> Bool {
         watcher.hasInstances && watcher.latest != 0
