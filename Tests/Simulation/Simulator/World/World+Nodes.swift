@@ -21,7 +21,7 @@ extension World {
         for effect in effects { carryOut(effect, host) }
         seeStep(.stepped(host))
         schedule(host)
-        if host.isStopping, own.isFlushed { end(host) }
+        if host.isStopping, own.isFlushed, !awaitsStore(host) { end(host) }
         if let verdict = host.verdict.take() { follow(verdict, at: host) }
     }
 

@@ -15,6 +15,11 @@ extension World {
             && host.lastStep - max(time, host.resumed) >= 2 * TimeSpan.second
     }
 
+    /// Whether a stopping process would still let its store catch up, as `Daemon.stop` does.
+    func awaitsStore(_ host: Host) -> Bool {
+        hasStore(host) && host.defect != .hungDisk && host.own?.node.unsavedCount != 0
+    }
+
     func firstInputs(of host: Host) -> [Input] {
         guard hasStore(host) else { return [.started] }
         guard var head = host.disk.stored else { return inputsAfterVerdict(of: host) }
