@@ -13,6 +13,13 @@ struct LatestTimestampTests {
         return timestamp
     }
 
+    @Test(arguments: [0, 7, 1 << 53 + 1, 1 << 53 + 3, 1_795_780_003_939_811_288])
+    func `a timestamp is rounded like a double`(first: Int64) {
+        for latest in first..<first + 600 {
+            #expect(LatestTimestamp.rounded(latest) == UInt64(Double(latest)))
+        }
+    }
+
     @Test func `equal contents are told to be equal, whatever has happened on each node`() {
         let short = timestamp(writtenAt: TestNode.start.wall)
         let long = timestamp(writtenAt: nil, TestNode.start.wall + TimeSpan.hour, nil, nil)

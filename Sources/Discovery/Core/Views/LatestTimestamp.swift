@@ -40,6 +40,15 @@ package struct LatestTimestamp {
         (one ^ other) & hashMask != 0
     }
 
+    /// What a double keeps of a timestamp: 53 bits, with a tie rounded to the even number.
+    static func rounded(_ latest: Int64) -> UInt64 {
+        let bits = UInt64(bitPattern: latest)
+        let dropped = 11 - bits.leadingZeroBitCount
+        guard dropped > 0 else { return bits }
+        let carry = (1 << (dropped - 1)) - 1 + (bits >> dropped) & 1
+        return ((bits &+ carry) >> dropped) << dropped
+    }
+
     /// Whether the timestamp names a list that is not empty.
     static func hasContent(_ latest: Int64) -> Bool {
         differ(latest, LatestTimestamp().value(for: 0))

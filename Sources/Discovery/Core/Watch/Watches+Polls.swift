@@ -27,7 +27,9 @@ extension Watches {
             let target = target(of: asked, batch, registry)
             let zone = target.isNodesApp ? nil : waiter.zone
             let present = target.app.map { registry.apps[Int($0)].latest(in: zone) } ?? 0
-            if wait.options.contains(.mayBeRounded), Double(present) == Double(asked.latest) {
+            if wait.options.contains(.mayBeRounded),
+                LatestTimestamp.rounded(present) == LatestTimestamp.rounded(asked.latest)
+            {
                 asked.latest = present
             }
             if let env = target.env { waiter.env = env }
