@@ -203,6 +203,16 @@ import Testing
         #expect(test.register("small")?.code == 0)
     }
 
+    @Test func `a load test leaves a quarter of the memory to the other envs`() {
+        let test = TestNode { $0.instanceBytesMax = 1 << 20 }
+        let metadata = [("a", String(repeating: "x", count: 50_000))]
+        func count(in env: String) -> Int {
+            (0...).prefix { test.register("h\($0)", env: env, metadata: metadata)?.code == 0 }.count
+        }
+        #expect((14...16).contains(count(in: "bench-1")))
+        #expect((4...6).contains(count(in: "dev")))
+    }
+
     /// Defect: each deregistration counted, also of the same instance, and pushed out those of
     /// others.
     @Test func `an instance that comes and goes makes a node forget no other deregistration`() {

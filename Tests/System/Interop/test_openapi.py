@@ -101,7 +101,8 @@ def test_the_file_has_the_limits_of_its_node(programs):
     def limits(settings):
         text = Node(programs, settings).start().get("/discovery/openapi.json")
         assert len(re.findall(r'\d+, "x-limit"', text)) == text.count("x-limit")
-        return {(name, int(value)) for value, name in re.findall(r'(\d+), "x-limit": "(\w+)"', text)}
+        found = re.findall(r'(\d+), "x-limit": "(\w+)"', text)
+        return {(name, int(value)) for value, name in found}
 
     source = (ROOT / "Sources/Discovery/Wire/NativeAPI/Requests/WireSettings.swift").read_text()
     members = {"apps": "appsMax", "addresses": "addrsMax", "hosts": "hostsMax",
@@ -138,7 +139,8 @@ def test_a_generated_client_registers_renews_and_follows_a_list(node, tmp_path, 
     register(weight=30)
     assert [each.weight for each in balance(tag, 30).parsed.data.instances] == [30]
     node.write("schedule", **APP, callers="sh001", shares="sh001=1")
-    polled = calls["polls"].sync(client=client, env="dev", appid=["demo.hello"], latest_timestamp=[0])
+    polled = calls["polls"].sync(
+        client=client, env="dev", appid=["demo.hello"], latest_timestamp=[0])
     assert polled.data["demo.hello"].scheduler.clients["sh001"].zones["sh001"].weight == 1
 
 

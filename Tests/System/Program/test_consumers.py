@@ -141,7 +141,8 @@ def test_they_wait_behind_forward(programs, node):
 
 @pytest.mark.long(30)
 @pytest.mark.needs("nginx")
-def test_a_caching_nginx_gives_them_no_old_list_and_gets_a_request_a_second(programs, node, tmp_path):
+def test_a_caching_nginx_gives_them_no_old_list_and_gets_a_request_a_second(
+        programs, node, tmp_path):
     counter, address = Counter(node), free_address()
     kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
     paths = "".join(f"{kind}_temp_path {tmp_path / kind};" for kind in kinds)

@@ -43,7 +43,8 @@ def test_an_error_gets_its_status_and_a_sentence(server):
         (f"GET polls?env=dev&appid=stock&latest_timestamp={latest}", -304, 200)
     ]:
         brief = {"x1_bmspy_timeout": "50"}
-        preferred, plain = ask(server, request, "http-status", **brief), ask(server, request, **brief)
+        preferred = ask(server, request, "http-status", **brief)
+        plain = ask(server, request, **brief)
         assert (preferred[0], preferred[2]["code"]) == (status, code), request
         assert (plain[0], plain[2]["code"]) == (200, code), request
         assert (" " in preferred[2]["message"]) == (status != 200), request
@@ -80,7 +81,8 @@ def test_a_conditional_request_waits_for_a_change_and_for_the_last_instance(serv
     assert "hostname" not in listed
     tag, listed = after(lambda: server.register("stock", "h2", "http://10.0.0.2:80"))
     assert "h2" in listed
-    assert "me" in [each.get("host") for each in server.read("consumers", appid="stock")["consumers"]]
+    consumers = server.read("consumers", appid="stock")["consumers"]
+    assert "me" in [each.get("host") for each in consumers]
 
 
 def test_only_a_request_that_waits_gets_an_unknown_app_as_an_empty_list(server):

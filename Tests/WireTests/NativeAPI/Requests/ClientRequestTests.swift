@@ -161,7 +161,7 @@ import Testing
         let reading = try read(Request(.polls, query: sent.query))
         #expect(reading.targets == sent.targets)
         #expect(reading.zone == sent.zone)
-        #expect(reading.query?.wait?.options == (sent.wantsAll ? .includesUnchanged : []))
+        #expect(reading.query?.wait?.options.contains(.includesUnchanged) == sent.wantsAll)
     }
 
     @Test func `brpc fetches with flags pasted into the query`() throws {

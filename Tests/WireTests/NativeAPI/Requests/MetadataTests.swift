@@ -260,4 +260,27 @@ import Testing
             try JSONReader.readBody(bytes(body).span, into: &fields, limits: limits)
         }
     }
+
+    @Test(arguments: [
+        (#"{"weight":"1"}&weight=5"#, #"{"weight":"5"}"#),
+        ("&lease=30s", #"{"discovery.lease":"30s"}"#),
+        ("&check=tcp&check=ttl=30s", #"{"discovery.check":"tcp","discovery.check.2":"ttl=30s"}"#),
+        (#"&check=["tcp","ttl=1m"]"#, #"{"discovery.check":"tcp","discovery.check.2":"ttl=1m"}"#),
+    ])
+    func `weight, lease and check stand for metadata`(rest: String, metadata: String) throws {
+        let contents = try [rest, metadata].map {
+            try #require(read(.plain(.register, Self.register + $0)).registration).content
+        }
+        #expect(contents[0] == contents[1])
+    }
+
+    @Test func `a list in a form may be a JSON array`() throws {
+        let form = Self.key + #"&status=1&addrs=["http://a:1", "grpc://b:2"]"#
+        let content = try #require(read(.plain(.register, form)).registration).content
+        #expect(content.unpacked.addrs == [bytes("http://a:1"), bytes("grpc://b:2")])
+    }
+
+    @Test func `an update does not take a weight for nothing`() {
+        #expect(refusal(.plain(.set, Self.key + "&weight=5")) != nil)
+    }
 }

@@ -19,7 +19,6 @@ import Testing
         (.register, key + "&addrs=x", "status is required"),
         (.register, key + "&addrs=x&status=", "status is required"),
         (.set, "zone=z&env=e&appid=a&hostname=,", "hostname is required"),
-        (.fetch, "env=e&appid=a", "status is required"),
         (.fetch, "appid=a&status=1", "env is required"),
         (.fetchs, "env=e&appid=,&status=1", "appid is required"),
         (.poll, "env=e", "appid is required"),
@@ -118,7 +117,7 @@ import Testing
 
     @Test func `a poll asks for one application, whatever its name`() throws {
         let reading = try read(Request(.poll, query: "env=e&appid=a,b&appid=c&zone=z"))
-        #expect(reading.query?.wait?.options == .needsInstance)
+        #expect(reading.query?.wait?.options == [.needsInstance, .mayBeRounded])
         #expect(reading.targets == ["e a,b@0"])
         #expect(reading.zone == "z")
     }

@@ -164,7 +164,7 @@ extension Fields {
     }
 
     /// Reads a list into `items`. Its values may be repeated parameters, JSON arrays, or joined by
-    /// commas; empty ones are dropped. Returns how many values there are before the split at commas.
+    /// commas; empty ones are dropped. Returns the number of values before the split at commas.
     @discardableResult
     mutating func list(
         _ name: FieldName, into items: inout [ByteRange], countMax: Int
