@@ -3,10 +3,10 @@ extension Step {
     /// The present time as a version.
     var version: RecordVersion { RecordVersion(at: wall) }
 
-    /// The version of a write: the present time, unless that would not beat one of `versions`.
+    /// The version of a write: its time, unless that would not beat one of `versions`.
     @inline(__always)
-    func nextVersion(after versions: RecordVersion?...) -> RecordVersion {
-        let next = versions.reduce(version) { max($0, $1?.next ?? .min) }
+    func nextVersion(after versions: RecordVersion?..., age: TimeSpan = .zero) -> RecordVersion {
+        let next = versions.reduce(RecordVersion(at: wall - age)) { max($0, $1?.next ?? .min) }
         guard next.time > wall + 2 * TimeSpan.second else { return next }
         let ordered = orderedVersion(from: next)
         let chosen = isTooFarAhead(ordered) ? next : ordered

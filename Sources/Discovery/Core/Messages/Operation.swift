@@ -99,6 +99,20 @@ package enum Operation: Sendable {
         }
     }
 
+    /// Gives a client's write the age that `discovery forward` has stated. An amendment has none,
+    /// because it is made from the instance as it is now.
+    package mutating func backdate(by age: @autoclosure () -> TimeSpan) {
+        switch self {
+        case .register(var registration) where registration.basis == nil && !registration.isEdit:
+            registration.age = age()
+            self = .register(registration)
+        case .cancel(var cancellation):
+            cancellation.age = age()
+            self = .cancel(cancellation)
+        default: break
+        }
+    }
+
     /// Names the client in a write that no node has passed on, for its events. `name`: what stands
     /// for the address in `OperatorRule.author`.
     package mutating func attribute(

@@ -54,8 +54,6 @@ package struct NodeEntry: Equatable, Sendable {
     package var zone: String
     /// Whether the node responds, but refuses every message. Only told where all zones are listed.
     package var isRefusing: Bool
-    /// Whether the node cannot write its store. Its server adds this to the node's own entry.
-    package var isStoreFailing = false
 
     package init(address: String, status: Int, zone: String, isRefusing: Bool = false) {
         self.isRefusing = isRefusing

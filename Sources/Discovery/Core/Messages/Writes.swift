@@ -1,6 +1,5 @@
 /// The sender of a write: decides whether it gets a new version, and which peers are sent it.
 package enum Sender: Sendable {
-    /// A client. Its write always takes effect.
     case client
     /// A node of this zone (`replication=true`).
     case ownZone
@@ -42,6 +41,8 @@ package struct Registration: Sendable {
     /// Set if this only amends the instance in that version, which keeps the source and the time of
     /// its registration. Refused if the instance has changed since.
     package var basis: RecordVersion?
+    /// How long ago `discovery forward` has acknowledged the write; see `Node+KeptWrites.swift`.
+    package var age = TimeSpan.zero
 
     /// Whether this changes an instance, and says nothing of its provider.
     var isUpdate: Bool { isInPlace || basis != nil }
@@ -90,6 +91,8 @@ package struct Cancellation: Sendable {
     package var version: RecordVersion
     /// Empty if a peer relays the write.
     package var author = ClientIdentity()
+    /// As in `Registration`.
+    package var age = TimeSpan.zero
 
     package init(key: ByteRange, sender: Sender = .client, version: RecordVersion = .zero) {
         self.key = key

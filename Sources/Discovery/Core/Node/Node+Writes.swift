@@ -1,5 +1,5 @@
-/// Registrations and deregistrations. A client's write always takes effect, so it gets a version
-/// above any that this node knows. A relayed write is merged.
+/// Registrations and deregistrations. A client's write gets a version above any that this node
+/// knows, unless it is a kept write that has been overtaken. A relayed write is merged.
 extension Node {
     mutating func register(_ id: RequestID, _ registration: Registration, in step: inout Step) {
         step.journal.statistics.registrations += 1
@@ -17,6 +17,9 @@ extension Node {
             return step.respond(to: id, .done())
         }
         var registration = registration
+        if registration.age > .zero, !yieldToLaterWrites(&registration, in: &step) {
+            return step.respond(to: id, .done())
+        }
         if registration.isEdit, let slot = registry.find(registration.key),
             let rejection = asEdit(&registration, of: slot)
         {
@@ -33,7 +36,7 @@ extension Node {
         var keys = [registration.key]
         for replaced in registration.replaces where replaced != registration.key {
             guard let slot = registry.find(replaced), slot != own.slot else { continue }
-            cancelForClient(slot, in: &step)
+            cancelForClient(slot, age: registration.age, in: &step)
             keys.append(replaced)
         }
         removeMovedServices(shownBy: registration.key, registration.content, in: &step)
@@ -71,7 +74,8 @@ extension Node {
         }
         // An instance that was evicted here may still be held by a peer.
         let version = step.nextVersion(
-            after: old?.version, cancelled, removals.evictionVersion(of: key, at: step.now))
+            after: old?.version, cancelled, removals.evictionVersion(of: key, at: step.now),
+            age: registration.age)
         var state = state(of: registration, at: step.wall)
         state.upSince = old?.upSince ?? step.wall
         // After an empty start, most new instances are old processes that register again.
@@ -144,7 +148,8 @@ extension Node {
     /// A client's registration as nodes keep it: without what a node has added to a list.
     func state(of registration: Registration, at wall: WallTime) -> Record.State {
         var state = Record.State(
-            content: registration.content, status: registration.status, registered: wall,
+            content: registration.content, status: registration.status,
+            registered: wall - registration.age,
             upSince: wall)
         if registration.content.hasReservedKey { state.removeMarks() }
         return state
@@ -192,7 +197,7 @@ extension Node {
     ) {
         step.journal.statistics.cancels += 1
         guard let key, !cancellation.sender.isClient else {
-            return cancelForClient(id, key, cancellation.tombstones, in: &step)
+            return cancelForClient(id, key, cancellation, in: &step)
         }
         let stored = registry.find(key)
         if step.isTooFarAhead(cancellation.version) {
@@ -207,21 +212,25 @@ extension Node {
     }
 
     /// A deregistration that finds nothing is kept by name where the instance may still come from.
+    /// After a kept deregistration, that may be another `discovery forward`.
     private mutating func cancelForClient(
-        _ id: RequestID, _ key: InstanceKey?, _ tombstones: [InstanceKey], in step: inout Step
+        _ id: RequestID, _ key: InstanceKey?, _ cancellation: Cancellation, in step: inout Step
     ) {
-        var keys = cluster.hasPeers ? tombstones : []
+        let age = cancellation.age
+        if let key, isOvertaken(key, age: age, in: &step) { return step.respond(to: id, .done()) }
+        var keys = cluster.hasPeers ? cancellation.tombstones : []
         let stored = key.flatMap { registry.find($0) }
         if let stored, stored == own.slot { return step.respond(to: id, .ownInstance) }
         if let key, stored == nil, !key.isOfNode,
-            cluster.hasUnreachablePeer || removals.lastRecord(of: key, at: step.now) != nil
+            age > .zero || cluster.hasUnreachablePeer
+                || removals.lastRecord(of: key, at: step.now) != nil
         {
             keys.append(key)
         }
         for name in keys {
             let version = step.nextVersion(
                 after: removals.cancelVersion(of: name, at: step.now),
-                removals.evictionVersion(of: name, at: step.now))
+                removals.evictionVersion(of: name, at: step.now), age: age)
             removals.addCancel(name, version: version, age: .zero, isLasting: false, at: step.now)
         }
         // The client may be repeating a deregistration that still waits for the disk.
@@ -235,7 +244,7 @@ extension Node {
                 [], as: .withdrawal, lasting: awaited, isFound: false, for: id, in: &step)
         }
         let lasting = leases.isPermanent(stored) ? [key] + keys : []
-        cancelForClient(stored, in: &step)
+        cancelForClient(stored, age: age, in: &step)
         for name in keys { applyCancelByID(name, in: &step) }
         acknowledge([key] + keys, as: .withdrawal, lasting: lasting, for: id, in: &step)
     }
@@ -250,9 +259,9 @@ extension Node {
         cluster.replicate([old.key], as: .withdrawal, at: step.now)
     }
 
-    private mutating func cancelForClient(_ slot: Slot, in step: inout Step) {
+    private mutating func cancelForClient(_ slot: Slot, age: TimeSpan, in step: inout Step) {
         let old = registry[slot]
-        let version = step.nextVersion(after: old.version)
+        let version = step.nextVersion(after: old.version, age: age)
         remove(slot, cancelled: version, in: &step)
         step.log(.removed(old.key))
         step.record(.cancelled, old.key, version: version, origin: own.origin)

@@ -9,6 +9,9 @@ struct Watches {
     private(set) var isStopping = false
     /// Apps with views that may be too old, and when to look at them.
     private var aging = DeadlineQueue<AppIndex>()
+    /// When a refilling node has started. No list is dated earlier, so that none passes for a list
+    /// from before the start.
+    private var start: RecordVersion?
     private var viewBuilder: RegistryViewBuilder
 
     var readiness: Readiness
@@ -93,12 +96,11 @@ struct Watches {
         forgetCatalogWaiter(id, in: &step)
     }
 
-    /// Called when the port opens. A refilling node dates its lists at its start, so that none
-    /// passes for a list from before.
+    /// Called when the port opens.
     mutating func open(_ registry: inout Registry, in step: inout Step) {
         readiness.take(.portOpens(at: step.now), in: &step)
         guard readiness.isRefilling else { return }
-        let start = RecordVersion(at: readiness.start(at: step.moment))
+        start = RecordVersion(at: readiness.start(at: step.moment))
         for app in 0..<registry.apps.count where registry.apps[app].instanceCount > 0 {
             publish(AppIndex(UInt32(app)), version: start, &registry, at: step.now)
         }
@@ -118,6 +120,7 @@ struct Watches {
     mutating func publish(
         _ app: AppIndex, version: RecordVersion?, _ registry: inout Registry, at now: Instant
     ) {
+        let version = readiness.isRefilling ? version.map { max($0, start ?? $0) } : version
         registry.change(app, version: version)
         polls.changed(app, at: now)
         catalogs.update(app, registry.apps[Int(app)], version: version, at: now)
@@ -150,6 +153,7 @@ struct Watches {
 
     /// See `LatestTimestamp.clamp`.
     mutating func clamp(_ registry: inout Registry, to wall: WallTime) {
+        start = start.map { min($0, RecordVersion(at: wall)) }
         registry.clamp(to: wall)
         catalogs.clamp(to: wall)
     }

@@ -91,6 +91,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
     case longOutage = "long-outage"
     /// A service moves away, and strangers deregister the ID of another; see `Mover`.
     case movers
+    /// Machines that were cut off deliver their writes late; see `KeptWrite`.
+    case keptWrites = "kept-writes"
     /// A load test abandons its instances in another env; see `Neighbour`.
     case loadTests = "load-tests"
     /// A machine crashes while its clone sends heartbeats under the same name.
@@ -132,7 +134,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
     static let once: Set<FaultKind> = [
         .outages, .brokenNode, .correctedClock, .thinLinks, .successors, .farClients,
         .closedFirewall, .longOutage, .movers, .loadTests, .twins, .twinOutage, .smallEnv,
-        .coldStarts, .lateStore,
+        .coldStarts, .lateStore, .keptWrites,
     ]
 
     /// Kinds that are drawn together, each with the same chance. The others have a stream of their
@@ -196,6 +198,7 @@ enum Fault {
     case successor(Successor.Action, host: Int)
     case migrant(Migrant.Action, host: Int)
     case mover(Mover.Action, host: Int)
+    case keptWrite(KeptWrite, host: Int)
     case neighbour(Neighbour.Action, host: Int)
     case mishap(Mishap, lot: Int, host: Int)
     /// All providers lose their connections.

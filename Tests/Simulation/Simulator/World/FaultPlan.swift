@@ -120,6 +120,7 @@ struct FaultPlan {
                 add(random.time(from...until), .migrant(action, host: host))
             }
         case .movers: faults += Mover.draw(hosts: hosts.count, until: end, &random)
+        case .keptWrites: faults += KeptWrite.draw(hosts: hosts.count, until: end, &random)
         case .successors:
             add(from, .successor(.overrideAndDie, host: host))
             add(from, .successor(.takeOut, host: host))

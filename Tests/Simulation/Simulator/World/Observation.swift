@@ -25,6 +25,8 @@ enum Observation {
     case scheduled(Host, AppKey)
     /// An operator is about to drain the instance, or to put it back.
     case ordered(InstanceKey, length: TimeSpan?)
+    /// A `forward` hands a write to a node.
+    indirect case delivering(KeptWrite)
     /// The node has carried out an operator action.
     indirect case drained(Host, DrainReport)
     /// An operator is about to give a traffic rule, and has got the response.

@@ -95,6 +95,7 @@ package struct Options: Sendable {
         if faults.contains(.actions), actions.chance(300) { faults.insert(.successors) }
         if faults.contains(.actions), actions.chance(400) { faults.insert(.mirrors) }
         if faults.contains(.actions), actions.chance(400) { faults.insert(.movers) }
+        if faults.contains(.actions), actions.chance(500) { faults.insert(.keptWrites) }
         // Mostly where the checkers know already that an instance may be out against its client.
         var traffic = SplitMix64(seed: seed, stream: 12)
         let chance = faults.isDisjoint(with: [.checks, .drains]) ? 80 : 300

@@ -15,6 +15,11 @@ extension World {
         var all = mechanisms(faults) + guarantees(options)
         if faults.contains(.thinLinks) { all += [BatchChecker(), PacingChecker()] }
         if faults.contains(.movers) { all.append(MoverChecker()) }
+        if faults.contains(.keptWrites),
+            faults.isDisjoint(with: NewestWriteChecker.reordering.union([.wildClocks]))
+        {
+            all.append(KeptWriteChecker())
+        }
         if faults.contains(.twins) { all.append(TwinChecker()) }
         if faults.contains(.kills) { all.append(CrashReportChecker()) }
         if faults.contains(.ties) { all.append(TieChecker()) }

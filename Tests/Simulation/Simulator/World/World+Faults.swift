@@ -65,6 +65,7 @@ extension World {
         case .tenant(let index, let action, let host):
             carryOut(action, of: Tenant(index, options), at: hosts[host])
         case .migrant(let action, let host): carryOut(action, at: hosts[host])
+        case .keptWrite(let write, let host): deliver(write, at: hosts[host])
         case .mover(let action, let host): carryOut(action, at: hosts[host])
         case .successor(let action, let host): carryOut(action, at: hosts[host])
         case .neighbour(let action, let host): carryOut(action, at: hosts[host])
