@@ -55,6 +55,7 @@ let program: [Target] = [
     // docs/internals/architecture.md describes these modules.
     module("Model", exclude: ["Balancing/README.md"], settings: .simulated),
     module("Text", uses: ["DiscoveryModel"], settings: .simulated),
+    module("ClientRules", uses: ["DiscoveryModel", "DiscoveryText"], exclude: ["README.md"]),
     module(
         "Core", uses: ["DiscoveryModel"],
         exclude: [
@@ -93,6 +94,7 @@ let program: [Target] = [
         uses: [
             "DiscoveryShared", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryStore",
             "DiscoveryCommandLine", "DiscoveryProtocolKit", "DiscoveryConsul", "DiscoveryEureka",
+            "DiscoveryClientRules",
         ],
         exclude: ["README.md", "Sidecars/Forward/README.md"]),
     .executableTarget(
@@ -110,8 +112,8 @@ let libraries: [Target] = [
     module(
         "Client",
         uses: [
-            "DiscoveryModel", "DiscoveryText", "CDiscoveryCurl", .asyncHTTPClient, .nio("NIOCore"),
-            .nio("NIOHTTP1"), .logging, .serviceLifecycle,
+            "DiscoveryModel", "DiscoveryText", "DiscoveryClientRules", "CDiscoveryCurl",
+            .asyncHTTPClient, .nio("NIOCore"), .nio("NIOHTTP1"), .logging, .serviceLifecycle,
         ]),
     module("Testing", uses: ["DiscoveryClient", "DiscoveryCore", "DiscoveryWire", .logging]),
 ]
@@ -156,7 +158,7 @@ let testSupport: [Target] = [
 let unitTests: [Target] = [
     test("CoreTests", of: ["DiscoveryCore"], exclude: words(of: "DISCOVERY_OTHER_SUITES") ?? []),
     test("BilibiliNodesTests", of: ["DiscoveryBilibiliNodes"]),
-    test("WireTests", of: ["DiscoveryWire", "Simulator"]),
+    test("WireTests", of: ["DiscoveryWire", "DiscoveryClientRules", "Simulator"]),
     test("FilterTests", of: ["DiscoveryFilter"]),
     test("HTTPTests", of: ["DiscoveryHTTP"]),
     test("ServerTests", of: ["DiscoveryServer"], exclude: ["Fixtures"]),

@@ -112,10 +112,10 @@ test-interop: deps .build-interop/installed
 	$(BUILD_PROGRAM)
 	$(RUN_INTEROP) $(INTEROP)
 
-# Repeat some tests in Python with further clients and seeds. Needs root.
+# Repeat some tests in Python with further clients and seeds, and with RELEASED. Needs root.
 test-repeats: deps .build-interop/installed
 	$(BUILD_PROGRAM)
-	$(RUN_INTEROP) -m release
+	other=$$($(LAST_RELEASED)) && export DISCOVERY_RELEASED=$$other && $(RUN_INTEROP) -m release
 
 # Judge five real nodes under partitions, pauses and kills, for CHAOS_SECONDS. Needs root.
 chaos: deps .build-interop/installed

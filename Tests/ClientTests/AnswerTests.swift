@@ -38,19 +38,17 @@ import Testing
         #expect(answer.schedule == [:] && answer.instances.count == 1)
     }
 
-    @Test func `an instance that is none, or metadata that is no text, costs nothing else`()
-        throws
-    {
+    @Test func `an instance that is none costs nothing else`() throws {
         let answer = try read(
-            #"{"instances":{"z":[{},7,\#(instanceJSON("a", "h", metadata: #"{"x":1,"y":"2"}"#))]},"#
+            #"{"instances":{"z":[{},7,\#(instanceJSON("a", "h", metadata: #"{"y":"2"}"#))]},"#
                 + #""latest_timestamp":1}"#)
         #expect(answer.instances.map(\.metadata) == [["y": "2"]])
     }
 
     @Test func `metadata and lists may be null, as bilibili nodes send them`() throws {
         let answer = try read(
-            #"{"instances":{"z":[{"zone":"z","appid":"a","hostname":"h","addrs":null,"#
-                + #""metadata":null}]},"scheduler":null,"latest_timestamp":1}"#)
+            #"{"instances":{"z":[{"zone":"z","env":"e","appid":"a","hostname":"h","addrs":null,"#
+                + #""status":1,"metadata":null}]},"scheduler":null,"latest_timestamp":1}"#)
         #expect(answer.instances.map(\.hostname) == ["h"])
         #expect(answer.instances[0].metadata == [:] && answer.instances[0].addresses == [])
     }

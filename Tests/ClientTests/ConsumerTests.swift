@@ -1,3 +1,4 @@
+import DiscoveryClientRules
 import Synchronization
 import Testing
 
@@ -92,7 +93,13 @@ import Testing
         }
     }
 
-    @Test func `nodes are learned from the registry, those of the own zone first`() async throws {
+    @Test(arguments: [
+        #"{"code":0,"data":[{"cluster":{"env":"other","name":""}}]}"#, #"{"code":0,"data":[{}]}"#,
+        "<html>",
+    ])
+    func `a stranger at a learnt address gets neither the token nor a write`(stranger: String)
+        async throws
+    {
         let nodes = { (zone: String, port: Int) in
             let node = instanceJSON(
                 "infra.discovery", "n\(port)", zone: zone, address: "http://n:\(port)")
@@ -102,14 +109,36 @@ import Testing
             #"{"code":0,"data":{"infra.discovery":{"instances":{\#(nodes("sh001", 7)),"#
             + #"\#(nodes("sh002", 8))},"latest_timestamp":9}},"message":"0"}"#
         let transport = ScriptedTransport { asked in
-            guard asked.node == "seed:1" else { return .held }
+            let own = #"{"code":0,"data":[{"cluster":{"env":"dev","name":""}}]}"#
+            if asked.request.route == "nodes" { return .body(asked.node == "n:7" ? stranger : own) }
+            guard asked.node == "seed:1" else { return Scripted.takeWrites(asked) }
             return asked.values("latest_timestamp").first == "0" ? .body(body) : .held
         }
         try await Scripted.running(try Scripted.makeClient(transport, nodes: ["seed:1"])) {
             client in
-            await transport.wait { $0.contains { $0.node == "n:7" } }
-            #expect(await client.nodes.all == ["n:7", "n:8", "seed:1"])
+            await transport.wait { $0.contains { $0.node == "n:8" && $0.hasToken } }
+            #expect(await client.nodes.order == ["n:8", "seed:1", "n:7"])
+            await client.moveOn(from: "n:8")
+            await client.moveOn(from: "seed:1")
+            try await client.register(Registration(appID: "a", addresses: ["http://a:80"]))
+            let toStranger = transport.asked.filter { $0.node == "n:7" }
+            #expect(toStranger.count >= 2 && toStranger.allSatisfy { !$0.hasToken })
         }
+    }
+
+    @Test func `an instance without a name keeps that of its first port`() async throws {
+        let transport = ScriptedTransport(Scripted.takeWrites)
+        let client = try Scripted.makeClient(transport) {
+            $0 = ClientConfiguration(nodes: $0.nodes, env: $0.env, zone: $0.zone)
+            $0.registrations = [Registration(appID: "a", addresses: ["http://a:81"])]
+            #expect($0.hostname == "\(HostMachine.name):81")
+        }
+        for port in [82, 83] {
+            try await client.register(Registration(appID: "b", addresses: ["http://b:\(port)"]))
+        }
+        try await client.deregister("b")
+        let names = transport.asked.flatMap { $0.values("hostname") }
+        #expect(names == Array(repeating: "\(HostMachine.name):82", count: 3))
     }
 
     @Test func `lists go on with what is known when the service has ended`() async throws {

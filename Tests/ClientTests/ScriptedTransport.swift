@@ -7,6 +7,7 @@ final class ScriptedTransport: Transport {
     struct Asked: Sendable {
         let node: String
         let request: RegistryRequest
+        var hasToken = true
         let time = ContinuousClock.now
 
         /// Values of a field, in order.
@@ -58,10 +59,27 @@ final class ScriptedTransport: Transport {
         for await _ in requests where isEnough(asked) { return }
     }
 
+    private struct Anonymous: Transport {
+        let base: ScriptedTransport
+
+        var anonymous: any Transport { self }
+
+        func send(_ request: RegistryRequest, to node: String, within time: Duration) async throws
+            -> [UInt8]
+        {
+            try await base.send(Asked(node: node, request: request, hasToken: false), within: time)
+        }
+    }
+
+    var anonymous: any Transport { Anonymous(base: self) }
+
     func send(
         _ request: RegistryRequest, to node: String, within time: Duration
     ) async throws -> [UInt8] {
-        let asked = Asked(node: node, request: request)
+        try await send(Asked(node: node, request: request), within: time)
+    }
+
+    private func send(_ asked: Asked, within time: Duration) async throws -> [UInt8] {
         let (reply, waiting) = state.withLock { state in
             state.asked.append(asked)
             return (state.answer(asked), state.waiting)

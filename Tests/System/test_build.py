@@ -246,7 +246,8 @@ class Manifest(unittest.TestCase):
             used += [(entry.get("byName") or entry["target"])[0]
                      for entry in targets[name]["dependencies"] if "product" not in entry]
         self.assertEqual(
-            set(used), {"DiscoveryClient", "DiscoveryModel", "DiscoveryText", "CDiscoveryCurl"})
+            set(used), {"DiscoveryClient", "DiscoveryClientRules", "DiscoveryModel",
+                        "DiscoveryText", "CDiscoveryCurl"})
         self.assertIsNone(targets["CDiscoveryCurl"].get("pkgConfig"))
 
     def test_every_c_target_but_libevent_has_the_name_of_the_project(self):

@@ -22,6 +22,7 @@ enum Rules {
     /// All that each of these folders may import.
     static let pureFolders = [
         "Model": [], "Text": ["DiscoveryModel"], "Core": ["DiscoveryModel"], "Filter": [],
+        "ClientRules": ["DiscoveryModel", "DiscoveryText"],
     ]
 
     static let protocols = [
@@ -54,7 +55,7 @@ enum Rules {
                 return "\(folder) is pure: pass in what \(module) would give"
             }
             if file.isUnder("Sources/Discovery/Client"), module.hasPrefix("Discovery"),
-                !["DiscoveryModel", "DiscoveryText"].contains(module)
+                !["DiscoveryModel", "DiscoveryText", "DiscoveryClientRules"].contains(module)
             {
                 return "the library compiles no server: move what it needs to Model or Text"
             }

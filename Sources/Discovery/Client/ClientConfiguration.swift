@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryModel
 
 /// The settings of a client: who this program is, and where the registry is.
@@ -16,7 +17,15 @@ public struct ClientConfiguration: Sendable {
     /// Passed on to consumers with this program's instances. May be empty.
     public var region = ""
     /// The name of this program's instances, unique among the instances of an app in a zone.
-    public var hostname: String
+    ///
+    /// Unless you set it, each instance is named `MACHINE:PORT` after its first address, and this
+    /// is the name of the first of the `registrations`.
+    public var hostname: String {
+        get { hostname(for: registrations.first?.addresses ?? []) }
+        set { givenHostname = newValue }
+    }
+    private var givenHostname: String?
+    private let machine = HostMachine.name
     /// The token that lets the program write its apps, if the registry asks for one. It is
     /// encrypted only with `usesTLS`.
     public var token = ""
@@ -47,12 +56,16 @@ public struct ClientConfiguration: Sendable {
     /// The largest answer that the client accepts from the registry, in bytes.
     public var answerBytesMax = 256 << 20
 
-    /// Creates a configuration. Without a `hostname` the name of the machine is used.
+    /// Creates a configuration. `hostname` says what the instances are called without one.
     public init(nodes: [String], env: String, zone: String, hostname: String? = nil) {
         self.nodes = nodes
         self.env = env
         self.zone = zone
-        self.hostname = hostname ?? HostMachine.name
+        givenHostname = hostname
+    }
+
+    func hostname(for addresses: [String]) -> String {
+        givenHostname ?? UsualName.of(addresses: addresses, on: machine)
     }
 
     /// Creates a configuration from the environment variables that the Go SDK reads.

@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryText
 
 #if Integrations
@@ -18,7 +19,7 @@ extension RegistryClient {
         var isClosed = false
     }
 
-    /// How many apps one poll asks for. A node accepts 200 unless its operator has changed that.
+    /// How many apps one poll asks for. A node accepts 1,000 unless its operator has changed that.
     static let appsPerPoll = 100
     /// How long the client waits, the first time, before it tries the nodes of its own zone again
     /// after all of them failed.
@@ -85,7 +86,7 @@ extension RegistryClient {
                 return
             }
             considerSwitch()
-            guard let node = nodes.current else { return }
+            guard let node = nodes.order.first else { return }
             let pause = await pollOnce(number, at: node, &pace)
             if let pause { do { try await Task.sleep(for: pause) } catch { return } }
         }
@@ -102,6 +103,7 @@ extension RegistryClient {
         }
         guard now >= min(switchAt, homeAt ?? switchAt) else { return }
         nodes.switchOver()
+        verifiedNode = nil
         switchAt = now + jittered(configuration.switchInterval)
         homeAt = nil
         // The longer the near nodes are unreachable, the less often they are tried.
@@ -132,7 +134,10 @@ extension RegistryClient {
         let began = ContinuousClock.now
         let api = self.api
         let cursors = questions.map { cursor.cursor(of: $0.appID, at: node) }
-        let poll = Task { try await api.poll(questions, cursors: cursors, at: node, within: time) }
+        let poll = Task {
+            try await verify(node)
+            return try await api.poll(questions, cursors: cursors, at: node, within: time)
+        }
         polls[number].task = poll
         let result = await withTaskCancellationHandler {
             await poll.result
@@ -144,16 +149,16 @@ extension RegistryClient {
         var outcome = PollPace.Outcome.noNews
         do {
             let answer = try result.get()
-            if case .refused(let code, let message) = answer {
-                throw DiscoveryError.refused(code: code, message: message)
-            }
+            if case .refused(let refusal) = answer { throw refusal.error }
             noteAnswer(of: node, to: number)
-            if case .news(let news) = answer, take(news, number) { outcome = .news }
+            if case .news(let news) = answer, await take(news, number, from: node) {
+                outcome = .news
+            }
         } catch {
             // Cancelled by `follow`, to poll for one more app, or because the client ends.
             if poll.isCancelled { return nil }
             outcome = .failure
-            if Self.saysRequestIsWrong(error) {
+            if Self.code(of: error).map(Self.blamesRequest) == true {
                 await notePollRefused(number, at: node, error)
             } else {
                 noteLoss(of: node, number, error)
@@ -163,7 +168,7 @@ extension RegistryClient {
     }
 
     /// Takes in the answer of a poll. Returns whether it changed a list or a schedule.
-    private func take(_ data: JSONTree, _ number: Int) -> Bool {
+    private func take(_ data: JSONTree, _ number: Int, from node: String) async -> Bool {
         let news = AppsAnswer.apps(in: polls[number].cursor.expand(data))
         var isNews = false
         for appID in polls[number].appIDs {
@@ -175,32 +180,21 @@ extension RegistryClient {
                 appID: appID, instances: answer.instances,
                 latestTimestamp: answer.latestTimestamp, schedule: answer.schedule)
             if apps[appID]?.publish(snapshot) == true { isNews = true }
-            if appID == RegistryClient.nodesAppID { learnNodes(snapshot) }
+        }
+        let nodesApp = RegistryClient.nodesAppID
+        if news[nodesApp] != nil, let snapshot = apps[nodesApp]?.snapshot,
+            await !learnNodes(snapshot, from: node)
+        {
+            polls[number].cursor.forget(nodesApp)
         }
         return isNews
-    }
-
-    /// Learns the nodes that the registry names. Those of the client's own zone are tried first.
-    private func learnNodes(_ snapshot: Snapshot) {
-        let scheme = configuration.usesTLS ? "https" : "http"
-        func addresses(_ isMeant: (Instance) -> Bool) -> [String] {
-            snapshot.instances.filter(isMeant).flatMap { instance in
-                instance.addresses.compactMap { Endpoint($0, of: instance) }
-                    .filter { $0.scheme == scheme }
-                    .map { String($0.url.dropFirst("\(scheme)://".count)) }
-            }
-        }
-        nodes.learn([
-            addresses { $0.zone == configuration.zone },
-            addresses { $0.zone != configuration.zone },
-        ])
     }
 
     // MARK: Answers and failures
 
     private func noteAnswer(of node: String, to number: Int) {
         polls[number].cursor.answered(by: node, now: .now)
-        if nodes.current == node, nodes.isHome { homePause = RegistryClient.homePauseFirst }
+        if nodes.order.first == node, nodes.isHome { homePause = RegistryClient.homePauseFirst }
         if isRegistryUnreachable {
             logger.notice("the registry answers", metadata: ["node": "\(node)"])
         }
@@ -218,16 +212,21 @@ extension RegistryClient {
         }
         isRegistryUnreachable = true
         polls[number].cursor.forgetTimestamps(of: node)
-        nodes.moveOn(from: node)
+        moveOn(from: node)
     }
 
     /// Whether the node says that the request is wrong: it has too many apps, or one that this node
     /// does not accept or this client may not read.
-    private static func saysRequestIsWrong(_ error: any Error) -> Bool {
+    private static func blamesRequest(_ code: ResultCode) -> Bool {
+        [.invalid, .forbidden, .malformed].contains(code) || code.isTooLarge
+    }
+
+    /// Nil if no response has come.
+    static func code(of error: any Error) -> ResultCode? {
         switch error {
-        case DiscoveryError.refused(code: -400, _), DiscoveryError.refused(code: -403, _): true
-        case let bad as BadStatus: [400, 413, 414, 431].contains(bad.status)
-        default: false
+        case DiscoveryError.refused(let code, _): ResultCode(code)
+        case let bad as BadStatus: ResultCode(Int(bad.status))
+        default: nil
         }
     }
 
@@ -242,8 +241,7 @@ extension RegistryClient {
             return
         }
         let appIDs = polls[number].appIDs
-        let isForbidden =
-            if case DiscoveryError.refused(code: -403, _) = error { true } else { false }
+        let isForbidden = Self.code(of: error) == .forbidden
         if !isForbidden { polls[number].isClosed = true }
         if appIDs.count > 1, !isForbidden {
             let half = appIDs.count / 2

@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryText
 
 #if Integrations
@@ -15,11 +16,12 @@ extension RegistryClient {
         let appID = registration.appID
         try await inTurn(appID) {
             if isLeaving { throw DiscoveryError.ended }
+            name(registration)
             // Until a node answers, it is unknown whether the instance is registered.
             var isUncertain = !possiblyRegistered.insert(appID).inserted
             do {
                 try await ask(
-                    { try await $0.register(registration, at: $1) },
+                    about: appID, { try await $0.register(registration, at: $1) },
                     orElse: {
                         isUncertain = true
                         // The node may have replaced the earlier registration: send it again.
@@ -29,8 +31,8 @@ extension RegistryClient {
                 if case .refused = error, !isUncertain { possiblyRegistered.remove(appID) }
                 throw error
             }
-            possiblyRegistered.remove(appID)
             keepRegistered(registration, needsRegister: false)
+            possiblyRegistered.remove(appID)
         }
         logger.info("registered", metadata: ["appid": "\(appID)"])
         if !isRunning {
@@ -43,9 +45,16 @@ extension RegistryClient {
         }
     }
 
+    private func name(_ registration: Registration) {
+        let appID = registration.appID
+        if registrations[appID] != nil || possiblyRegistered.contains(appID) { return }
+        hostnames[appID] = configuration.hostname(for: registration.addresses)
+    }
+
     /// Stores a registration, and starts a task that renews it. `needsRegister`: whether the task
     /// has to register it first.
     func keepRegistered(_ registration: Registration, needsRegister: Bool) {
+        name(registration)
         registrationCount += 1
         registrations[registration.appID] = KeptRegistration(
             registration: registration, needsRegister: needsRegister, number: registrationCount)
@@ -70,13 +79,14 @@ extension RegistryClient {
             var isSaidWhole = false
             do {
                 try await ask(
+                    about: appID,
                     { try await $0.set(appID, status: status, metadata: metadata, at: $1) },
                     orElse: { registrations[appID]?.needsRegister = true })
             } catch DiscoveryError.refused(let code, let message) {
-                // Perhaps the node only lost the instance. Then `renew` registers it as changed.
+                // Perhaps the node only lost the instance. Then it is registered as changed.
                 let neededRegister = registrations[appID]?.needsRegister ?? false
                 registrations[appID]?.needsRegister = true
-                guard try await renew(changed) else {
+                guard try await registerIfLost(changed) else {
                     registrations[appID]?.needsRegister = neededRegister
                     throw DiscoveryError.refused(code: code, message: message)
                 }
@@ -99,7 +109,8 @@ extension RegistryClient {
             }
             // If no node answers now, the client sends the cancel again when it ends.
             possiblyRegistered.insert(appID)
-            try await ask(accepting: [-404], { try await $0.cancel(appID, at: $1) })
+            try await ask(
+                about: appID, accepting: .notFound, { try await $0.cancel(appID, at: $1) })
             possiblyRegistered.remove(appID)
         }
         logger.info("deregistered", metadata: ["appid": "\(appID)"])
@@ -110,19 +121,19 @@ extension RegistryClient {
     /// others. Calls `onUnknownOutcome` if a node may have carried out the write although its
     /// answer did not come.
     private func ask(
-        accepting codes: [Int] = [], isLast: Bool = false,
+        about appID: String, accepting accepted: ResultCode = .success, isLast: Bool = false,
         _ question: (RegistryAPI, String) async throws -> RegistryAnswer,
         orElse onUnknownOutcome: () -> Void = {}
     ) async throws {
         var reasons: [String: String] = [:]
-        for node in nodes.all {
+        let api = api.named(hostnames[appID] ?? configuration.hostname)
+        for node in nodes.order {
             if isLeaving, !isLast { throw DiscoveryError.ended }
             do {
+                try await verify(node)
                 let answer = try await question(api, node)
-                if answer.code == 0 || codes.contains(answer.code) { return }
-                if Failover<String>.isFinal(code: answer.code) {
-                    throw DiscoveryError.refused(code: answer.code, message: answer.message)
-                }
+                if answer.code == .success || answer.code == accepted { return }
+                if answer.code.isFinal { throw answer.error }
                 reasons[node] = "code \(answer.code), \(answer.message)"
             } catch let error as DiscoveryError {
                 throw error
@@ -131,7 +142,7 @@ extension RegistryClient {
                 try Task.checkCancellation()
                 reasons[node] = "\(error)"
             }
-            nodes.moveOn(from: node)
+            moveOn(from: node)
         }
         throw DiscoveryError.unreachable(reasons)
     }
@@ -146,50 +157,71 @@ extension RegistryClient {
     }
 
     private func keep(_ appID: String, _ number: Int) async {
-        var backoff = Backoff()
-        var pause = registrations[appID]?.needsRegister == true ? .zero : renewalPause(appID)
+        var pace = HeartbeatPace()
+        var pause = Duration.zero
+        if registrations[appID]?.needsRegister == false {
+            pause = self.pause(of: appID, after: .register, .success, &pace).pause
+        }
         while registrations[appID]?.number == number {
-            do { try await Task.sleep(for: pause) } catch { return }
             do {
+                try await Task.sleep(for: pause)
                 try await inTurn(appID) {
                     // The registration may have been changed, cancelled or replaced meanwhile.
                     guard let held = registrations[appID], held.number == number else { return }
-                    if held.needsRegister {
-                        try await ask({ try await $0.register(held.registration, at: $1) })
-                        registrations[appID]?.needsRegister = false
-                        logger.info("registered", metadata: ["appid": "\(appID)"])
-                    } else {
-                        _ = try await renew(held.registration)
-                    }
+                    let step: HeartbeatPace.Step = held.needsRegister ? .register : .renew
+                    let code = try await send(step, of: held.registration)
+                    let next = self.pause(of: appID, after: step, code, &pace)
+                    registrations[appID]?.needsRegister = next.step == .register
+                    pause = next.pause
                 }
-                backoff.reset()
-                pause = renewalPause(appID)
-            } catch is CancellationError {
-                return
             } catch {
-                pause = min(backoff.pause(using: &random), renewalPause(appID))
-                logger.warning(
-                    "the instance could not be registered or renewed; trying again",
-                    metadata: ["appid": "\(appID)", "reason": "\(error)"])
+                return
             }
         }
     }
 
-    private func renewalPause(_ appID: String) -> Duration {
+    private func pause(
+        of appID: String, after step: HeartbeatPace.Step, _ code: ResultCode?,
+        _ pace: inout HeartbeatPace
+    ) -> (step: HeartbeatPace.Step, pause: Duration) {
         let usual = configuration.renewInterval
         let interval = min(usual, registrations[appID]?.registration.renewIntervalMax ?? usual)
-        return interval * Double.random(in: 0.9...1, using: &random)
+        return pace.next(after: step, code: code, interval: interval, using: &random)
     }
 
-    /// Renews an instance. Returns true if it had to be registered again, because the registry had
-    /// lost it or never had it.
-    private func renew(_ registration: Registration) async throws -> Bool {
+    /// Returns the code, or nil if no node has taken the request. Throws only if it is cancelled.
+    private func send(_ step: HeartbeatPace.Step, of registration: Registration) async throws
+        -> ResultCode?
+    {
+        let appID = registration.appID
         do {
-            try await ask({ try await $0.renew(registration.appID, at: $1) })
+            if step == .renew {
+                try await ask(about: appID, { try await $0.renew(appID, at: $1) })
+            } else {
+                try await ask(about: appID, { try await $0.register(registration, at: $1) })
+                logger.info("registered", metadata: ["appid": "\(appID)"])
+            }
+            return .success
+        } catch let error as DiscoveryError {
+            if Self.code(of: error) == .notFound {
+                logger.notice("the registry has lost the instance", metadata: ["appid": "\(appID)"])
+            } else {
+                logger.warning(
+                    "the instance could not be registered or renewed; trying again",
+                    metadata: ["appid": "\(appID)", "reason": "\(error)"])
+            }
+            return Self.code(of: error)
+        }
+    }
+
+    /// Returns false if the registry has the instance. Otherwise registers it.
+    private func registerIfLost(_ registration: Registration) async throws -> Bool {
+        let appID = registration.appID
+        do {
+            try await ask(about: appID, { try await $0.renew(appID, at: $1) })
             return false
-        } catch DiscoveryError.refused(code: -404, _) {
-            try await ask({ try await $0.register(registration, at: $1) })
-            logger.notice("registered again", metadata: ["appid": "\(registration.appID)"])
+        } catch  where Self.code(of: error) == .notFound {
+            try await ask(about: appID, { try await $0.register(registration, at: $1) })
             return true
         }
     }
@@ -230,7 +262,8 @@ extension RegistryClient {
             try await inTurn(appID) {
                 registrations[appID] = nil
                 try await ask(
-                    accepting: [-404], isLast: true, { try await $0.cancel(appID, at: $1) })
+                    about: appID, accepting: .notFound, isLast: true,
+                    { try await $0.cancel(appID, at: $1) })
             }
             logger.info("deregistered", metadata: ["appid": "\(appID)"])
         } catch {

@@ -1,3 +1,5 @@
+internal import DiscoveryClientRules
+
 #if Integrations
 public import AsyncHTTPClient
 public import Logging
@@ -14,7 +16,9 @@ public actor RegistryClient: Service {
     nonisolated let logger: Logger
     let api: RegistryAPI
 
-    var nodes: NodeList
+    var nodes: NodeChoice<String>
+    /// The learnt node that has shown its cluster last, until a request to that node fails.
+    var verifiedNode: String?
     var random: any RandomNumberGenerator & Sendable
 
     /// The instances that this client keeps registered, by appid.
@@ -22,6 +26,9 @@ public actor RegistryClient: Service {
     /// Apps with a register or a cancel that was not answered. A node may hold their instances, so
     /// they are cancelled when the client ends.
     var possiblyRegistered: Set<String> = []
+    /// The names of the instances that a node may hold, by appid. A name outlasts a change of the
+    /// addresses, so that the new registration replaces the old.
+    var hostnames: [String: String] = [:]
     /// Apps with a write under way.
     var busy: Set<String> = []
     /// Writes that wait until the one under way has ended, by appid.
@@ -137,7 +144,7 @@ public actor RegistryClient: Service {
         self.logger = logger
         self.random = random
         api = RegistryAPI(transport: transport, configuration: configuration)
-        nodes = NodeList(seeds: configuration.nodes, random: random)
+        nodes = NodeChoice(given: configuration.nodes, favouring: .ownZone, random: random)
         apps = [RegistryClient.nodesAppID: App()]
         polls = [Poll(appIDs: [RegistryClient.nodesAppID])]
         let factor = Double.random(in: 0.9...1.1, using: &self.random)

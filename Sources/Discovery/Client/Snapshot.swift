@@ -1,4 +1,5 @@
 internal import DiscoveryModel
+internal import DiscoveryText
 
 /// The instances of an app at one moment.
 public struct Snapshot: Sendable, Equatable {
@@ -46,7 +47,7 @@ public struct Snapshot: Sendable, Equatable {
     public func balanced(for zone: String) -> [Weighted] {
         var zones: [(name: String, instances: [Instance])] = []
         for instance in instances {
-            if zones.last?.name == instance.zone {
+            if zones.last?.name.exact == instance.zone.exact {
                 zones[zones.count - 1].instances.append(instance)
             } else {
                 zones.append((instance.zone, [instance]))
@@ -55,7 +56,7 @@ public struct Snapshot: Sendable, Equatable {
         let (_, finals) = Balancing.weights(
             of: zones.map { $0.instances.map(\.ownWeight) },
             shares: schedule[zone].map { shares in zones.map { max(0, shares[$0.name] ?? 0) } },
-            own: zones.firstIndex { $0.name == zone })
+            own: zones.firstIndex { $0.name.exact == zone.exact })
         var weighted: [Weighted] = []
         for (group, weights) in zip(zones, finals) {
             for (instance, weight) in zip(group.instances, weights) where weight > 0 {
@@ -82,7 +83,8 @@ public struct Snapshot: Sendable, Equatable {
 extension Instance {
     /// Whether both are equal, apart from their timestamps.
     fileprivate func isSame(as other: Instance) -> Bool {
-        hostname == other.hostname && zone == other.zone && addresses == other.addresses
+        hostname.exact == other.hostname.exact && zone.exact == other.zone.exact
+            && addresses == other.addresses
             && metadata == other.metadata && version == other.version && region == other.region
             && status == other.status && env == other.env && appID == other.appID
     }

@@ -1,5 +1,6 @@
-internal import DiscoveryCore
-internal import DiscoveryWire
+package import DiscoveryCore
+package import DiscoveryHTTP
+package import DiscoveryWire
 
 /// What a node says about a response, so that `discovery forward` need not guess it from the body.
 /// A request that has the header, with any value, gets it back in every response, errors too:
@@ -25,7 +26,7 @@ package struct NodeStatement: Sendable {
     }
 
     package static let header: StaticString = "Discovery-Statement"
-    /// For how many milliseconds `forward` has kept a write.
+    /// How many milliseconds ago `forward` has acknowledged a write.
     package static let ageHeader: StaticString = "Discovery-Age"
     /// The `clock` after which a node refuses a write. A proxy may still deliver a write that
     /// `forward` has given up, and that would undo later ones.
@@ -42,6 +43,8 @@ package struct NodeStatement: Sendable {
     package var clock: Int64 = 0
     /// Whether the node waits with an old store, and so is as good as down.
     package var isWaiting = false
+    /// Whether the node lets a kept write lose against later writes; see `ageHeader`.
+    package var honoursAge = false
     /// Whether another client behind the same proxy could get another response.
     package var dependsOnCaller = false
     /// The whole lists in the response. A delta of the native API is none.
@@ -63,6 +66,7 @@ package struct NodeStatement: Sendable {
             case "zone": zone = value
             case "clock": clock = Int64(value) ?? 0
             case "waiting": isWaiting = true
+            case "age": honoursAge = true
             case "caller": dependsOnCaller = true
             case "more": hasMoreLists = true
             default:
@@ -80,6 +84,7 @@ package struct NodeStatement: Sendable {
     package var text: String {
         var text = cluster.value + "&zone=" + Self.escaped(zone.utf8) + "&clock=\(clock)"
         if isWaiting { text += "&waiting" }
+        if honoursAge { text += "&age" }
         if dependsOnCaller { text += "&caller" }
         for list in lists {
             if text.utf8.count > Self.bytesMax { return text + "&more" }
@@ -90,5 +95,15 @@ package struct NodeStatement: Sendable {
 
     package static func escaped(_ name: some Collection<UInt8>) -> String {
         Percent.encoded(name) { !HostName.isNameByte($0) }
+    }
+}
+
+extension Request {
+    /// See `NodeStatement.ageHeader`. Zero without a valid header, and ten years at most.
+    package var keptFor: TimeSpan {
+        let milliseconds = WebPages.text(of: NodeStatement.ageHeader, in: self).flatMap {
+            UInt64($0)
+        }
+        return min(milliseconds ?? 0, 3_650 * 86_400_000) * TimeSpan.millisecond
     }
 }

@@ -17,8 +17,10 @@ package enum TextFileError: Error, Equatable, CustomStringConvertible {
     }
 
     /// The error that `errno` stands for.
-    package static var lastOfSystem: TextFileError {
-        guard let reason = unsafe strerror(errno) else { return .system("error \(errno)") }
+    package static var lastOfSystem: TextFileError { system(number: errno) }
+
+    package static func system(number: Int32) -> TextFileError {
+        guard let reason = unsafe strerror(number) else { return .system("error \(number)") }
         return unsafe .system(String(cString: reason))
     }
 }

@@ -61,6 +61,8 @@ actor InMemoryNode: Transport {
         return try await answer(request)
     }
 
+    nonisolated var anonymous: any Transport { self }
+
     private func answer(_ request: RegistryRequest) async throws -> [UInt8] {
         lastID += 1
         let id = RequestID(lastID)
@@ -159,9 +161,7 @@ actor InMemoryNode: Transport {
     }
 
     private func check(_ answer: RegistryAnswer) throws {
-        if answer.code != 0 {
-            throw DiscoveryError.refused(code: answer.code, message: answer.message)
-        }
+        if answer.code != .success { throw answer.error }
     }
 
     /// Returns an empty list if the app is not registered.

@@ -1,4 +1,5 @@
 import DiscoveryCore
+import DiscoveryWire
 import TestSupport
 import Testing
 
@@ -88,7 +89,7 @@ struct ReconcilerTests {
 
     @Test(arguments: [(-503, true), (429, true), (408, true), (-403, false), (413, false)])
     func `a refusal for load is temporary`(code: Int, isTemporary: Bool) {
-        #expect(ImportWrite.Refusal(code: code, message: "").isTemporary == isTemporary)
+        #expect(ResultCode(code).isTemporary == isTemporary)
     }
 
     @Test func `a pod whose update is refused follows its status with the old addresses`() throws {

@@ -44,7 +44,8 @@ import Testing
 
     @Test mutating func `large responses are refused while the memory is exhausted`() throws {
         let sums = Outcome.exchanged(.digests(Array(repeating: 7, count: 12_000), isComplete: true))
-        let encoder = AnyEncoder(PeerEncoder(NodeID(1)) { false })
+        let context = ProtocolContext(id: NodeID(1), node: NodeSettings(), wire: WireSettings())
+        let encoder = AnyEncoder(PeerEncoder(context, statesCluster: false))
         var unsent: [Response] = []
         while !memory.isExhausted { unsent.append(try shared(sums, encoder)) }
         let naive = AnyEncoder(NaiveEncoder(byteCount: 100_000))

@@ -103,6 +103,7 @@ class Agent:
         self.register("old")
         if id_of("restarted") not in self.wanted:
             self.start("restarted")
+            self.start("moved")
         is_remembered = self.read() == set(self.wanted)
         return self.unsettled() + ([] if is_remembered else ["the agent lacks its list"])
 
@@ -113,6 +114,7 @@ class Agent:
             self.faults.append(f"in the cut, the agent gives {lists}")
         self.play_services()
         self.play_leases()
+        self.play_move()
         self.has_played = True
         self.watch(id_of("restarted"))
 
@@ -133,6 +135,17 @@ class Agent:
         # This comes last, so that no other provider is given its port.
         self.start("dead")
         self.end("dead")
+
+    def play_move(self) -> None:
+        """A name moves to a machine that is not cut off, so its deregistration must lose."""
+        self.native("cancel", "moved")
+        self.end("moved")
+        self.clock.sleep(1)
+        connect(self.node, 10).write(
+            "register", appid=APP, zone=zone_of(self.machine), hostname="moved", status=1,
+            addrs=f"http://moved.invalid:{CLOSED_PORT}",
+            metadata=json.dumps({"discovery.lease": LIFETIME}))
+        self.wanted[id_of("moved")] = CLOSED_PORT
 
     def watch(self, name: str) -> None:
         """The agent's node must have the instance all the time, until it has the new port."""

@@ -65,10 +65,10 @@ class Node(Server):
 
 class Forward(Server):
     def __init__(self, programs: Programs, servers: object, *flags: object, address: str = "",
-                 before: Sequence[object] = (), **options: Any) -> None:
+                 program: str = DISCOVERY, before: Sequence[object] = (), **options: Any) -> None:
         address = address or free_address()
         super().__init__(
-            programs, address, *before, DISCOVERY, "forward", "--server", servers, "--listen",
+            programs, address, *before, program, "forward", "--server", servers, "--listen",
             address, *flags, **options)
 
 

@@ -32,7 +32,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(data)
 
-    do_POST = do_GET
+    do_POST = do_PUT = do_DELETE = do_GET
 
     def pass_on(self, address: object) -> Response:
         """The unpacked response of the server at that address, which may hold a long poll."""

@@ -10,26 +10,41 @@ package struct RegistryAPI: Sendable {
         /// Nothing changed while the poll was held.
         case unchanged
         /// The node refuses this poll, or all polls at the moment.
-        case refused(code: Int, message: String)
+        case refused(RegistryAnswer)
 
         init?(_ tree: JSONTree) {
             guard let answer = RegistryAnswer(tree) else { return nil }
             switch answer.code {
-            case 0:
+            case .success:
                 guard let apps = AppsAnswer(tree) else { return nil }
                 self = .news(apps.data)
-            case -304: self = .unchanged
-            default: self = .refused(code: answer.code, message: answer.message)
+            case .unchanged: self = .unchanged
+            default: self = .refused(answer)
             }
         }
     }
 
     let transport: any Transport
-    let configuration: ClientConfiguration
+    var configuration: ClientConfiguration
 
     package init(transport: any Transport, configuration: ClientConfiguration) {
         self.transport = transport
         self.configuration = configuration
+    }
+
+    /// The same requests for the instance with this name.
+    func named(_ hostname: String) -> RegistryAPI {
+        var api = self
+        api.configuration.hostname = hostname
+        return api
+    }
+
+    /// The cluster that a node states, if any. Sends no token, and throws if there is no node.
+    func cluster(at node: String) async throws -> ClusterIdentity? {
+        let request = RegistryRequest(method: .get, route: "nodes", fields: [("all_zones", "true")])
+        let body = try await transport.anonymous.send(
+            request, to: node, within: configuration.requestTimeout)
+        return try BadAnswer.read(NodesAnswer.self, body).cluster
     }
 
     // MARK: Providers

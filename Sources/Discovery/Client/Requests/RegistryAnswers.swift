@@ -1,14 +1,28 @@
 package import DiscoveryText
 
 /// The code and the message of an answer.
-package struct RegistryAnswer: JSONReadable {
-    package let code: Int
+package struct RegistryAnswer: JSONReadable, Sendable {
+    package let code: ResultCode
     package let message: String
 
     package init?(_ tree: JSONTree) {
         guard let code = tree["code"].integerIfAny else { return nil }
-        self.code = Int(code)
+        self.code = ResultCode(Int(code))
         message = tree["message"].text
+    }
+
+    package var error: DiscoveryError { .refused(code: code.rawValue, message: message) }
+}
+
+/// The answer of `nodes`, which begins with the responding node.
+struct NodesAnswer: JSONReadable {
+    let cluster: ClusterIdentity?
+
+    init?(_ tree: JSONTree) {
+        guard RegistryAnswer(tree)?.code == .success, let own = tree["data"].items.first else {
+            return nil
+        }
+        cluster = ClusterIdentity(own["cluster"])
     }
 }
 
@@ -45,34 +59,20 @@ struct AppAnswer: JSONReadable {
         else { return nil }
         latestTimestamp = latest
         // Sorted by the zone that an instance names, which may not be the one it is listed under.
-        instances = zones.members.flatMap(\.value.items).compactMap { Instance($0) }
-            .filter { $0.status == .up }
-            .sorted { ($0.zone, $0.hostname) < ($1.zone, $1.hostname) }
+        instances = zones.members.flatMap(\.value.items).compactMap { API.Instance($0) }
+            .filter(\.isUp).map(Instance.init)
+            .sorted { ($0.zone.exact, $0.hostname.exact) < ($1.zone.exact, $1.hostname.exact) }
         schedule = tree["scheduler"].schedule
     }
 }
 
 extension Instance {
-    /// Nil if the app, the zone or the hostname is missing, or if the addresses are not a list of
-    /// strings.
-    init?(_ tree: JSONTree) {
-        guard let appID = tree["appid"].textIfAny, let zone = tree["zone"].textIfAny,
-            let hostname = tree["hostname"].textIfAny
-        else { return nil }
-        let addresses = tree["addrs"]
-        guard addresses == .null || addresses.itemsIfAny != nil,
-            addresses.items.allSatisfy({ $0.textIfAny != nil })
-        else { return nil }
-        let metadata = tree["metadata"].members.compactMap { member in
-            member.value.textIfAny.map { (member.name, $0) }
-        }
+    fileprivate init(_ up: API.Instance) {
         self.init(
-            appID: appID, env: tree["env"].text, zone: zone, hostname: hostname,
-            region: tree["region"].text, version: tree["version"].text,
-            addresses: addresses.items.map(\.text),
-            metadata: Dictionary(metadata) { $1 },
-            status: InstanceStatus(rawValue: Int(tree["status"].integerIfAny ?? 1)) ?? .waiting,
-            latestTimestamp: tree["latest_timestamp"].integer)
+            appID: up.key.appid, env: up.key.env, zone: up.key.zone, hostname: up.key.hostname,
+            region: up.region, version: up.version, addresses: up.addrs,
+            metadata: Dictionary(up.metadata.entries.map { ($0.name, $0.value) }) { $1 },
+            latestTimestamp: up.latest ?? 0)
     }
 }
 

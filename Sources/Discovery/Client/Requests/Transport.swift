@@ -29,7 +29,27 @@ package protocol Transport: Sendable {
     func send(
         _ request: RegistryRequest, to node: String, within time: Duration
     ) async throws -> [UInt8]
+
+    /// The same transport, which sends no token.
+    var anonymous: any Transport { get }
 }
+
+/// A transport that sends a token.
+protocol TokenTransport: Transport {
+    var token: String { get set }
+}
+
+extension TokenTransport {
+    var anonymous: any Transport {
+        var transport = self
+        transport.token = ""
+        return transport
+    }
+}
+
+#if Integrations
+extension AsyncHTTPTransport: TokenTransport {}
+#endif
 
 /// An HTTP status other than 200. The registry itself answers with 200, whatever the outcome.
 struct BadStatus: Error, CustomStringConvertible {

@@ -5,8 +5,13 @@ struct RequestFailure: Error, Equatable, CustomStringConvertible {
 }
 
 /// Sends requests with libcurl. docs/internals/clients.md says why URLSession is not used.
-struct CurlTransport: Transport {
-    let configuration: ClientConfiguration
+struct CurlTransport: TokenTransport {
+    var configuration: ClientConfiguration
+
+    var token: String {
+        get { ClientConfiguration.trimmed(configuration.token) }
+        set { configuration.token = newValue }
+    }
 
     func send(
         _ request: RegistryRequest, to node: String, within time: Duration
@@ -27,7 +32,6 @@ struct CurlTransport: Transport {
     private func encode(_ request: RegistryRequest, for node: String) -> CurlTransfer.Request {
         let scheme = configuration.usesTLS ? "https" : "http"
         let query = request.method == .get ? "?\(request.form)" : ""
-        let token = ClientConfiguration.trimmed(configuration.token)
         var headers = token.isEmpty ? [] : ["Discovery-Token: \(token)"]
         if let hold = request.holdMilliseconds { headers.append("x1-bmspy-timeout: \(hold)") }
         return CurlTransfer.Request(

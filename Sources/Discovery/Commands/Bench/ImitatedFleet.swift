@@ -113,7 +113,7 @@ final class ImitatedFleet {
             lastHeartbeat = LoadClient.now
             heartbeats.record(nanoseconds: (lastHeartbeat - due).nanoseconds)
             // The instance may have been replaced meanwhile.
-            if case .failure(.refused(-404, _)) = response,
+            if case .failure(.refused(.notFound, _)) = response,
                 !apps[provider.app].serials.contains(provider.serial)
             {
                 return
@@ -156,7 +156,7 @@ final class ImitatedFleet {
             while failedNodes.contains(node) { node = (node + 1) % nodeCount }
             client.send(client.request(.cancel, fields(of: provider), at: node)) { response in
                 switch response {
-                case .success, .failure(.refused(-404, _)): self.registered.remove(provider)
+                case .success, .failure(.refused(.notFound, _)): self.registered.remove(provider)
                 case .failure:
                     failedNodes.insert(node)
                     left.append(provider)
@@ -191,7 +191,7 @@ final class ImitatedFleet {
         consumers[index].poll = client.send(request, isHeld: true) {
             [self] response throws(CommandFailure) in
             pollCount += 1
-            if case .failure(.refused(-304, _)) = response { return poll(index) }
+            if case .failure(.refused(.unchanged, _)) = response { return poll(index) }
             try take(try list(response.get(), of: consumer.app, to: request), by: index)
             // In production, the holds of 30 s do not end all at once.
             let isFirst = consumer.version < 0 && !plan.saturates

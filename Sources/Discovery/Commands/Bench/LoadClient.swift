@@ -77,7 +77,7 @@ final class LoadClient {
         let place = "\(route.name) at \(registry.nodes[node])"
         do {
             let response = try NodeResponse(outcome, to: route, of: registry.nodes[node])
-            if response.code == 0 { return .success(Array(response.tree.json.utf8)) }
+            if response.code == .success { return .success(Array(response.tree.json.utf8)) }
             return .failure(.refused(code: response.code, message: "\(place): \(response.message)"))
         } catch {
             // After Ctrl-Z, calls have timed out by no fault of the node.

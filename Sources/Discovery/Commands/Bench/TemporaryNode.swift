@@ -8,7 +8,7 @@ struct TemporaryNode {
     private let child: ChildProgram
 
     init() throws(CommandFailure) {
-        let (log, lifeline) = (try Self.makePipe(), try Self.makePipe())
+        let log = try ChildProgram.makePipe()
         // One core is left to the generator.
         let loops = min(4, max(1, Machine.current().cores - 1))
         // Other variables could make the node join a cluster.
@@ -16,10 +16,8 @@ struct TemporaryNode {
             ["/proc/self/exe", "serve", "--listen", "127.0.0.1:0", "--admin", ""]
                 + ["--store", "none", "--loops", "\(loops)"],
             variables: Environment["LD_LIBRARY_PATH"].map { ["LD_LIBRARY_PATH=\($0)"] } ?? [],
-            files: [STDIN_FILENO: lifeline[0], STDERR_FILENO: log[1]])
-        // However this process ends, its end of the pipe closes, and SIGIO then ends the node.
-        _ = fcntl(lifeline[0], F_SETOWN, child.id)
-        _ = fcntl(lifeline[0], F_SETFL, O_ASYNC)
+            files: [STDERR_FILENO: log[1]])
+        try child.endWithThisProcess()
         close(log[1])
         var (text, found) = ("", ServerAddress?.none)
         while found == nil, let more = Self.read(log[0]) {
@@ -34,13 +32,6 @@ struct TemporaryNode {
     func stop() {
         kill(child.id, SIGKILL)
         _ = child.waitForEnding()
-    }
-
-    private static func makePipe() throws(CommandFailure) -> [Int32] {
-        var ends: [Int32] = [-1, -1]
-        guard unsafe pipe(&ends) == 0 else { throw .broken("\(TextFileError.lastOfSystem)") }
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        return ends
     }
 
     private static func read(_ file: Int32) -> String? {

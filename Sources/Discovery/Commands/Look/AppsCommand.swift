@@ -38,10 +38,13 @@ struct AppsCommand: ClientCommand {
         if format.json { return }
         // These instances have status 1, although they are unknown or unreachable.
         let unsure = try found?.data(JSONMap<API.App>.self).values.flatMap(\.instances) ?? []
-        let notServing = Dictionary(grouping: unsure.filter(\.isUp)) { $0.key.names.prefix(2) }
+        let notServing = Dictionary(grouping: unsure.filter(\.isUp)) {
+            [$0.key.env.exact, $0.key.appid.exact]
+        }
         var table = TextTable("APP", "ENV", "SERVING", "OTHER", "ZONES")
         for app in apps {
-            let serving = max(0, app.up - (notServing[[app.env, app.appid]]?.count ?? 0))
+            let serving = max(
+                0, app.up - (notServing[[app.env.exact, app.appid.exact]]?.count ?? 0))
             table.add(
                 app.appid, app.env, "\(serving)", "\(app.up + app.waiting - serving)",
                 app.zones.joined(separator: " "))
@@ -58,7 +61,7 @@ struct AppsCommand: ClientCommand {
         }
         let all = try HeldInstances.all(withNodes: true, at: registry)
         let wanted = all.filter { $0.key.env == env ?? $0.key.env }
-        return Dictionary(grouping: wanted) { $0.key.names.prefix(2) }.values.map { instances in
+        return Dictionary(grouping: wanted) { $0.key.app }.values.map { instances in
             var app = API.AppCount()
             (app.appid, app.env) = (instances[0].key.appid, instances[0].key.env)
             app.up = instances.count(where: \.isUp)

@@ -36,7 +36,7 @@ struct BalanceCommand: ClientCommand {
         let zone = try zone.value(at: registry)
         let app = try env.app(app.appID, at: registry)
         let response = try registry.ask(.balance, app.fields + [("zone", zone)])
-        if response.code == -404 { app.suggestOthers(at: registry) }
+        if response.code == .notFound { app.suggestOthers(at: registry) }
         try response.checked("no instances of \(app.appid) in env \(app.env)")
         if format.json { return try format.show(response.rawData) }
         let balance = try response.data(API.Balance.self)

@@ -45,7 +45,9 @@ struct DiffCommand: ClientCommand {
         for registry in both where try registry.askIfServed(.registered) == nil { format = "" }
         let held = try both.map { registry throws(CommandFailure) in
             Dictionary(
-                try HeldInstances.all(format: format, at: registry).map { ($0.key.names, $0) }
+                try HeldInstances.all(format: format, at: registry).map {
+                    ($0.key.names.map(\.exact), $0)
+                }
             ) { $1 }
         }
         let (left, right) = (held[0], held[1])

@@ -127,23 +127,15 @@ struct EventsCommand: ClientCommand {
         _ first: String, _ filter: NameValuePairs, _ registry: RegistryConnection,
         _ printer: inout EventPrinter
     ) throws(CommandFailure) {
-        var (cursor, isLost) = (first, false)
+        var (cursor, loop) = (first, PollLoop(advice: "trying again", hasWorked: true))
         while true {
-            let page: API.EventPage
-            do throws(CommandFailure) {
+            try loop.run { () throws(CommandFailure) in
                 let fields = filter + [("cursor", cursor)]
-                page = try registry.ask(.events, fields, hold: Self.holdMilliseconds).data()
-            } catch {
-                if error.endsFollower(hasWorked: true) { throw error }
-                if !exchange(&isLost, with: true) {
-                    error.tell()
-                    CommandOutput.note("trying again")
-                }
-                sleep(1)
-                continue
+                let page = try registry.ask(.events, fields, hold: Self.holdMilliseconds)
+                    .data(API.EventPage.self)
+                try printer.show([page])
+                return exchange(&cursor, with: page.cursor) != page.cursor
             }
-            (cursor, isLost) = (page.cursor, false)
-            try printer.show([page])
         }
     }
 }

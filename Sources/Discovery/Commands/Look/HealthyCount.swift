@@ -19,14 +19,14 @@ struct HealthyCount {
         table = InstanceTable(try registry.listing(app.fields + [("zone", zone ?? "")]))
         // Asked after the list, so that no new instance counts. A bilibili node cannot tell.
         let response = try registry.askIfServed(.unchecked, app.fields)
-        let unchecked = Set(try response?.data([API.Instance].self).map(\.key.names) ?? [])
+        let unchecked = Set(try response?.data([API.Instance].self).map(\.key) ?? [])
         for (instance, standing) in table.rows {
             let own = String(decoding: instance.content?.effectiveVersion ?? [], as: UTF8.self)
             if own != version ?? own {
                 otherVersions.insert(own)
             } else if let reason = Self.obstacle(of: instance, standing) {
                 others.append((instance, reason))
-            } else if unchecked.contains(instance.key.names) {
+            } else if unchecked.contains(instance.key) {
                 others.append((instance, "unchecked: its checks have not passed yet"))
                 uncheckedCount += 1
             } else {

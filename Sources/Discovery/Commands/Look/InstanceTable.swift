@@ -4,11 +4,11 @@ internal import DiscoveryWire
 /// The instances of a listing, with their states.
 struct InstanceTable {
     let rows: [(instance: API.Instance, standing: API.NotServing)]
-    private let standings: [[String]: API.NotServing]
+    private let standings: [API.Key: API.NotServing]
 
     init(_ listing: API.Listing) {
         rows = listing.rows
-        standings = Dictionary(rows.map { ($0.instance.key.names, $0.standing) }) { $1 }
+        standings = Dictionary(rows.map { ($0.instance.key, $0.standing) }) { $1 }
     }
 
     /// Prints nothing, not even a header, if there are no instances.
@@ -41,7 +41,7 @@ struct InstanceTable {
     func annotating(_ tree: JSONTree) -> JSONTree {
         if let items = tree.itemsIfAny { return .list(items.map(annotating)) }
         guard let members = tree.membersIfAny else { return tree }
-        if let key = API.Key(tree), let standing = standings[key.names] {
+        if let key = API.Key(tree), let standing = standings[key] {
             return tree.adding([
                 "state": .text(standing.state), "liveness": .text(standing.liveness),
             ])

@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCommandLine
 internal import DiscoveryWire
 import Glibc
@@ -64,37 +65,39 @@ struct WaitCommand: ClientCommand {
             until: .after(milliseconds: timeout.milliseconds + Self.graceMilliseconds))
         let app = try env.app(app.appID, at: registry)
         app.warnOfCase(at: registry)
-        var latest: [String: Int64] = [:]
+        var (cursor, loop) = (PollCursor(), PollLoop(advice: nil, until: end))
+        var result: HealthyCount?
         while true {
-            do throws(CommandFailure) {
+            try loop.run { () throws(CommandFailure) in
                 let count = try HealthyCount(of: app, zone: zone, version: appVersion, at: registry)
-                let left = end.millisecondsLeft
-                if count.healthy.count >= healthy { return try finish(count) }
                 // The first look has begun their checks, and a passing check ends no poll.
-                if count.healthy.count + count.uncheckedCount >= healthy,
-                    registry.deadline.millisecondsLeft > Self.graceMilliseconds / 3
-                {
-                    usleep(Self.pauseMicroseconds)
-                    continue
+                let mayPass =
+                    count.healthy.count + count.uncheckedCount >= healthy
+                    && registry.deadline.millisecondsLeft > Self.graceMilliseconds / 3
+                if count.healthy.count >= healthy || end.millisecondsLeft == 0 && !mayPass {
+                    result = count
+                } else if !mayPass {
+                    try awaitChange(of: app, &cursor, until: end, at: registry)
                 }
-                if left == 0 { return try finish(count) }
-                let response = try registry.ask(
-                    .polls, seconds: 10, hold: min(left, Self.holdMilliseconds)
-                ) {
-                    app.fields + [
-                        ("zone", zone ?? ""), ("latest_timestamp", "\(latest["\($0)"] ?? 0)"),
-                    ]
-                }
-                if response.code == 0,
-                    let news = try response.data(JSONMap<API.App>.self)[app.appid]
-                {
-                    latest["\(response.node)"] = news.latest
-                }
-            } catch {
-                if end.millisecondsLeft == 0 || !error.mayPass { throw error }
-                sleep(1)
+                return true
             }
+            if let result { return try finish(result) }
             usleep(Self.pauseMicroseconds)
+        }
+    }
+
+    private func awaitChange(
+        of app: API.AppName, _ cursor: inout PollCursor, until end: Deadline,
+        at registry: RegistryConnection
+    ) throws(CommandFailure) {
+        let hold = max(1, min(end.millisecondsLeft, Self.holdMilliseconds))
+        let response = try registry.ask(.polls, seconds: 10, hold: hold) { [cursor] in
+            let latest = cursor.latest(of: app.appid, at: "\($0)", hasList: false, now: .now)
+            return app.fields + [("zone", zone ?? ""), ("latest_timestamp", "\(latest)")]
+        }
+        cursor.answered(by: "\(response.node)", now: .now)
+        if let latest = response.rawData[app.appid]["latest_timestamp"].integerIfAny {
+            _ = cursor.heard(latest, of: app.appid)
         }
     }
 
@@ -107,16 +110,5 @@ struct WaitCommand: ClientCommand {
             return
         }
         throw .negative((["time-out; \(summary)"] + count.explanation).joined(separator: "\n"))
-    }
-}
-
-extension CommandFailure {
-    /// Whether the same request may succeed later.
-    fileprivate var mayPass: Bool {
-        switch self {
-        case .inconclusive: true
-        case .refused: !endsFollower(hasWorked: false)
-        case .negative, .broken, .ended: false
-        }
     }
 }

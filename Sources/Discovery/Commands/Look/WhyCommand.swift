@@ -100,7 +100,7 @@ struct WhyCommand: ClientCommand {
         var remote = Set(instances.filter(\.isListed).map(\.zone)).subtracting(nodeZones)
         for zone in nodeZones where !remote.isEmpty {
             let response = try registry.ask(.balance, app.fields + [("zone", zone)])
-            if response.code == 0 {
+            if response.code == .success {
                 remote.subtract(try response.data(API.Balance.self).targets.map(\.zone))
             }
         }

@@ -47,7 +47,7 @@ struct SetCommand: ClientCommand {
         if !meta.isEmpty { fields.append(("metadata", Pair.json(meta))) }
         let response = try registry.ask(.set, fields)
         // Nodes refuse an update as a whole if they do not know one of its instances.
-        if response.code == -400, isAbsent { throw .negative(missing) }
+        if response.code == .invalid, isAbsent { throw .negative(missing) }
         try format.confirm(try response.checked(missing), "updated \(key.title)")
         if meta.contains(where: { $0.key == "weight" }) {
             MissingWeights.warn(about: API.AppName(env: key.env, appid: key.appid), at: registry)

@@ -39,14 +39,14 @@ extension API.AppName {
     /// not go on to another app.
     private func isKnown(at registry: RegistryConnection) throws(CommandFailure) -> Bool {
         if try isListed(at: registry) { return true }
-        guard let story = try registry.askIfServed(.why, fields), story.code != -403 else {
+        guard let story = try registry.askIfServed(.why, fields), story.code != .forbidden else {
             return false
         }
         return try story.data(API.Story.self).events.contains { $0.appid == appid }
     }
 
     private func isListed(at registry: RegistryConnection) throws(CommandFailure) -> Bool {
-        try registry.ask(.fetch, fields + [("status", "3")]).code == 0
+        try registry.ask(.fetch, fields + [("status", "3")]).code == .success
     }
 
     /// Eureka shows the names of apps in capitals, and the registry has them in lower case. Errors

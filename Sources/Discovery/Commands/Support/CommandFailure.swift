@@ -1,6 +1,6 @@
 package import DiscoveryCommandLine
 internal import DiscoveryShared
-internal import DiscoveryWire
+package import DiscoveryWire
 
 /// Why a command failed. Scripts tell the reasons apart by the exit code.
 package enum CommandFailure: Error, Equatable, CustomStringConvertible {
@@ -8,7 +8,7 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
     /// differ, a cluster has problems, or a wait has timed out.
     case negative(String)
     /// The registry refused the request.
-    case refused(code: Int, message: String)
+    case refused(code: ResultCode, message: String)
     /// The command could not tell: a node that it needs does not respond, or a list is incomplete.
     case inconclusive(String)
     /// A problem on this side: a file, a setting, or the command itself.
@@ -38,8 +38,11 @@ package enum CommandFailure: Error, Equatable, CustomStringConvertible {
     /// Whether a command that follows the registry gives up. Once it `hasWorked`, only a wrong
     /// request does that: permissions may come back. A refusal by HTTP itself may be a proxy's.
     func endsFollower(hasWorked: Bool) -> Bool {
-        guard case .refused(let code, _) = self else { return false }
-        return hasWorked ? code == -400 : Failover<ServerAddress>.isFinal(code: code)
+        switch self {
+        case .inconclusive: false
+        case .refused(let code, _): hasWorked ? code == .invalid : code.isFinal
+        case .negative, .broken, .ended: true
+        }
     }
 
     func tell() {

@@ -7,14 +7,17 @@ struct FileOwnership {
     /// Nil if there is no such file.
     init?(of path: String) { if unsafe stat(path, &status) != 0 { return nil } }
 
-    /// Returns false if the owner or the group cannot be given. Some file systems refuse every
-    /// `chown`, so a file that has both already is left alone.
+    /// Returns false, with EPERM, if the owner or the group cannot be given. Some file systems
+    /// refuse every `chown`, so a file that has both already is left alone.
     func give(to file: Int32) -> Bool {
         var now = stat()
         let isSame =
             unsafe fstat(file, &now) == 0
             && (now.st_uid, now.st_gid) == (status.st_uid, status.st_gid)
-        guard isSame || fchown(file, status.st_uid, status.st_gid) == 0 else { return false }
+        guard isSame || fchown(file, status.st_uid, status.st_gid) == 0 else {
+            errno = EPERM
+            return false
+        }
         fchmod(file, status.st_mode & 0o7777)
         return true
     }

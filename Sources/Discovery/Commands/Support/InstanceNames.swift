@@ -40,7 +40,7 @@ struct InstanceNames {
                 remembered += story?.events.map { ($0.zone, $0.hostname) } ?? []
             }
         } catch .refused(let code, _) {
-            isReadable = code != -403
+            isReadable = code != .forbidden
         }
     }
 

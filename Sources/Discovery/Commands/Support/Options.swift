@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
 internal import DiscoveryShared
@@ -207,17 +208,19 @@ struct InstanceOptions: ParsableArguments {
         ])
     }
 
-    private var hostname: String {
-        host.hostname ?? Environment["HOSTNAME"] ?? Machine.current().hostName
-    }
+    private var givenName: String? { host.hostname ?? Environment["HOSTNAME"] }
+    private var hostname: String { givenName ?? Machine.current().hostName }
 
-    /// The registry is asked for what is not set, each node for at most `seconds`.
-    func key(at registry: RegistryConnection, seconds: Int? = nil) throws(CommandFailure) -> API.Key
+    /// The registry is asked for what is not set, each node for at most `seconds`. `addresses`:
+    /// those of a program, which is named after them.
+    func key(at registry: RegistryConnection, seconds: Int? = nil, addresses: [String] = [])
+        throws(CommandFailure) -> API.Key
     {
         var key = API.Key()
         key.zone = try zone.value(at: registry, seconds: seconds)
         key.env = try env.value(at: registry, seconds: seconds)
-        (key.appid, key.hostname) = (app.appID, hostname)
+        key.appid = app.appID
+        key.hostname = givenName ?? UsualName.of(addresses: addresses, on: hostname)
         return key
     }
 

@@ -17,11 +17,7 @@ struct OutputFile {
     }
 
     /// Where `path` leads, so that links stay links. `path` itself while there is no file.
-    var target: String {
-        guard let resolved = unsafe realpath(path, nil) else { return path }
-        defer { unsafe free(resolved) }
-        return unsafe String(cString: resolved)
-    }
+    var target: String { FileReplacement.target(of: path) ?? path }
 
     var exists: Bool { unsafe access(path, F_OK) == 0 }
 
@@ -51,36 +47,25 @@ struct OutputFile {
             guard created >= 0 else { return .failure(.lastOfSystem) }
             close(created)
         }
-        let code = Self.replace(target, text)
+        let (target, bytes, owner) = (target, Array(text.utf8), FileOwnership(of: path))
+        // Nobody but the owner may open the new file before it has the old file's mode.
+        let code = FileReplacement.replace(
+            target, by: bytes, aside: "\(target).\(UInt64.random(in: .min ... .max)).tmp",
+            mode: owner == nil ? 0o644 : 0o600
+        ) { owner?.give(to: $0) ?? true }
         if code == 0 { return .success(true) }
-        errno = code
-        guard [EBUSY, EROFS, EACCES, EPERM].contains(code) else { return .failure(.lastOfSystem) }
         let refusal: TextFileError =
-            code == EPERM ? .system("its owner or group cannot be kept") : .lastOfSystem
+            code == EPERM ? .system("its owner or group cannot be kept") : .system(number: code)
+        guard [EBUSY, EROFS, EACCES, EPERM].contains(code) else { return .failure(refusal) }
         let file = unsafe open(path, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return .failure(refusal) }
         defer { close(file) }
         // The file is cut last, so no reader finds it empty.
-        guard Self.write(text, to: file), ftruncate(file, text.utf8.count) == 0 else {
+        guard writeAll(bytes[...], to: file).isEmpty, ftruncate(file, bytes.count) == 0,
+            fsync(file) == 0
+        else {
             return .failure(.lastOfSystem)
         }
         return .success(false)
-    }
-
-    /// Returns 0, or the number of the error.
-    private static func replace(_ path: String, _ text: String) -> Int32 {
-        let aside = "\(path).\(UInt64.random(in: .min ... .max)).tmp"
-        let file = unsafe open(aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
-        guard file >= 0 else { return errno }
-        defer { close(file) }
-        let keepsOwner = FileOwnership(of: path)?.give(to: file) ?? true
-        if keepsOwner, write(text, to: file), unsafe rename(aside, path) == 0 { return 0 }
-        let failure = keepsOwner ? errno : EPERM
-        unsafe unlink(aside)
-        return failure
-    }
-
-    private static func write(_ text: String, to file: Int32) -> Bool {
-        writeAll(Array(text.utf8)[...], to: file).isEmpty && fsync(file) == 0
     }
 }

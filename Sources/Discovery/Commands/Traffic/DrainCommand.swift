@@ -58,7 +58,7 @@ struct DrainCommand: ClientCommand {
         let (named, names) = try instance.fields(at: registry)
         let own = [("seconds", end.ahead.seconds), ("reason", reason), ("force", "\(force)")]
         let response = try registry.ask(.drain, named + own)
-        if response.code == -400, instance.zone == nil, names.isAbsent {
+        if response.code == .invalid, instance.zone == nil, names.isAbsent {
             throw .negative(response.message + names.hint)
         }
         let report = try response.data(API.DrainReport.self)

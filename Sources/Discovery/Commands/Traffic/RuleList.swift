@@ -80,7 +80,7 @@ struct RuleList {
     )
         throws(CommandFailure) -> [String]
     {
-        guard let response = try registry.askIfServed(.rules, app.fields), response.code == 0
+        guard let response = try registry.askIfServed(.rules, app.fields), response.code == .success
         else {
             return []
         }

@@ -46,7 +46,7 @@ struct RulesCommand: ClientCommand {
     {
         let response = try registry.ask(
             .drains, [("env", list.env ?? ""), ("appid", list.appID ?? "")])
-        if response.code == -403 { return ([], .cut) }
+        if response.code == .forbidden { return ([], .cut) }
         // Without an app, a node gives the drains of all envs.
         let drains = try response.data([API.Drain].self)
         return (drains.filter { $0.key.env == list.env ?? $0.key.env }, .whole)

@@ -29,10 +29,7 @@ struct ConsulCaller {
             if let value { ByteHash.common.wide(value) } else { 0 }
         }
         statedZone = request.clientZone
-        let milliseconds = WebPages.text(of: NodeStatement.ageHeader, in: request)
-        age =
-            Int64(milliseconds.flatMap { UInt64($0) }.map(Int32.init(clamping:)) ?? 0)
-            * TimeSpan.millisecond
+        age = request.keptFor
         // A proxy on the client's own machine names loopback, or that machine.
         let last = String(decoding: header, as: UTF8.self).split { $0 == "," || $0 == " " }.last
         isProxy = !request.isForwarded && last.map { !Self.isLoopback($0) && $0 != address } == true

@@ -5,6 +5,7 @@ package struct ConsulSubject {
     package let service: String?
     package let namespace: String?
     package let checks: [String]
+    package private(set) var addresses: [[UInt8]] = []
 
     /// Whether a node would take the body of `check/update`.
     package static func isReport(_ body: Span<UInt8>) -> Bool {
@@ -30,6 +31,7 @@ package struct ConsulSubject {
                 let read = try ConsulService(object, from: anyMachine)
                 (service, namespace) = (read.record.id, read.namespace)
                 checks = read.checks.map(\.id)
+                addresses = read.parts.addrs
             }
         } catch {
             return nil

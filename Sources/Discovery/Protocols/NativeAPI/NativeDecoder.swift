@@ -8,11 +8,13 @@ package import DiscoveryWire
 package final class NativeDecoder {
     private var reader: RequestReader
     private let peers: AnyEncoder
+    private let allNodes: AnyEncoder
     private let balancers = EncoderPool()
 
     package init(_ context: ProtocolContext, shape: InstancesShape = .byZone) {
         reader = RequestReader(settings: context.wire, shape: shape)
-        peers = AnyEncoder(PeerEncoder(context.id, isStoreFailing: context.isStoreFailing))
+        peers = AnyEncoder(PeerEncoder(context, statesCluster: false))
+        allNodes = AnyEncoder(PeerEncoder(context, statesCluster: true))
     }
 
     package func route(_ route: Route, at path: String) -> HTTPRoute {
@@ -56,6 +58,9 @@ package final class NativeDecoder {
                     let (operation, format) = try reader.read(
                         route: route, query: query, body: body, contentType: header,
                         holdHeader: header, wait: wait, into: &batch)
+                    if route == .nodes, case .nodes(ofAllZones: true) = operation {
+                        return .operation(operation, allNodes)
+                    }
                     return .operation(operation, encoder(format, for: request))
                 }
             }

@@ -141,9 +141,12 @@ struct PeerEncoder: ResponseEncoder {
     /// Without the identity, a peer would take this refusal for that of another program.
     private let notReady: ResponseHead
     private let isStoreFailing: @Sendable () -> Bool
+    private let cluster: ClusterIdentity?
 
-    init(_ id: NodeID, isStoreFailing: @escaping @Sendable () -> Bool) {
-        (self.id, self.isStoreFailing) = (id, isStoreFailing)
+    /// `statesCluster`: in the body of `nodes`, for clients that cannot read a `NodeStatement`.
+    init(_ context: ProtocolContext, statesCluster: Bool) {
+        (id, isStoreFailing) = (context.id, context.isStoreFailing)
+        cluster = statesCluster ? context.cluster : nil
         let status = NativeHeads.status(0)
         let identity = (NodeHeader.name, NodeHeader.value(id))
         nodes = ResponseHead(
@@ -158,21 +161,22 @@ struct PeerEncoder: ResponseEncoder {
     }
 
     func encode(_ outcome: Outcome, into body: inout ResponseBody) -> ResponseHead {
-        if case .nodes(var entries) = outcome, !entries.isEmpty, isStoreFailing() {
-            entries[0].isStoreFailing = true
-            ResponseWriter.append(.nodes(entries), to: &body.bytes)
+        if case .nodes(let entries) = outcome {
+            ResponseWriter.append(
+                entries, isStoreFailing: isStoreFailing(), cluster: cluster, to: &body.bytes)
             return nodes
         }
         ResponseWriter.append(outcome, to: &body.bytes)
         return switch outcome {
-        case .nodes: nodes
         case .refused(.notReady, _): notReady
         case .exchanged: exchanged
         default: NativeEncoder(format: .plain).head(for: outcome)
         }
     }
 
-    static func == (one: PeerEncoder, other: PeerEncoder) -> Bool { one.id == other.id }
+    static func == (one: PeerEncoder, other: PeerEncoder) -> Bool {
+        one.id == other.id && one.cluster == other.cluster
+    }
 
     func hash(into hasher: inout Hasher) { hasher.combine(id) }
 }

@@ -124,6 +124,7 @@ extension Gateway {
         if policy.access == .replication { entered.acceptsGzip = request.acceptsGzip }
         if policy.access == .write {
             request.markAsWrite()
+            if entered.audience != nil { operation.backdate(by: request.keptFor) }
             operation.attach(Channel(id: request.watchConnection(), source: request.clientBits))
         }
         batch.inputs.append(.requested(RequestID(request.ticket.rawValue), operation))

@@ -35,6 +35,7 @@ extension Gateway {
         guard let audience else { return head.http }
         var statement = NodeStatement(context.cluster, zone: context.protocolContext.node.zone)
         (statement.clock, statement.isWaiting) = (clock, context.queue.isWaiting)
+        statement.honoursAge = true
         (statement.dependsOnCaller, statement.lists) = (audience == .caller, head.lists)
         return ReplyHead(head.http, adding: ("\(NodeStatement.header)", statement.text))
     }

@@ -135,6 +135,7 @@ struct Daemon {
         var protocolContext = ProtocolContext(
             id: id, node: settings, wire: configuration.wire,
             host: configuration.advertise.isLoopback ? nil : configuration.advertise.host)
+        protocolContext.cluster = configuration.clusterIdentity
         protocolContext.isStoreFailing = { [store = services.store] in
             !store.isWorking || store.isHung
         }

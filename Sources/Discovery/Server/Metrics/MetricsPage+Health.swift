@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 
 extension MetricsPage {
     func writeHealth(_ report: NodeReport, _ text: inout PrometheusText) {

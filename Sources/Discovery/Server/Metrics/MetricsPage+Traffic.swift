@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryShared
 
 extension MetricsPage {
     /// Clients choose the names of zones.

@@ -17,8 +17,9 @@ struct FolderDraft {
 
     /// The folder need not exist.
     init(_ given: String) {
-        let relative = given.hasPrefix("/") ? given : "\(Self.resolved(".") ?? ".")/\(given)"
-        path = Self.resolved(given) ?? relative
+        let relative =
+            given.hasPrefix("/") ? given : "\(FileReplacement.target(of: ".") ?? ".")/\(given)"
+        path = FileReplacement.target(of: given) ?? relative
     }
 
     func exists(_ name: String) -> Bool { unsafe access("\(path)/\(name)", F_OK) == 0 }
@@ -79,20 +80,15 @@ struct FolderDraft {
 
     func write() throws(ConfigurationProblems) {
         for (name, text, access) in changes {
-            let target = Self.resolved("\(path)/\(name)") ?? "\(path)/\(name)"
+            let target = FileReplacement.target(of: "\(path)/\(name)") ?? "\(path)/\(name)"
             let parent = String(target[..<(target.lastIndex(of: "/") ?? target.endIndex)])
             try Self.make(parent)
             // The name is always the same, so the next run clears away what a kill has left.
-            let aside = "\(parent)/.init.tmp"
-            unsafe unlink(aside)
-            let file = unsafe open(aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, access.rawValue)
-            defer { if file >= 0 { close(file) } }
-            guard file >= 0, writeAll(Array(text.utf8)[...], to: file).isEmpty, fsync(file) == 0,
-                unsafe rename(aside, target) == 0
-            else {
-                let cause = TextFileError.lastOfSystem
-                throw ConfigurationProblems("\(target): cannot be written: \(cause)")
-            }
+            let code = FileReplacement.replace(
+                target, by: Array(text.utf8), aside: "\(parent)/.init.tmp", mode: access.rawValue)
+            if code == 0 { continue }
+            let cause = TextFileError.system(number: code)
+            throw ConfigurationProblems("\(target): cannot be written: \(cause)")
         }
     }
 
@@ -102,11 +98,5 @@ struct FolderDraft {
         } catch {
             throw ConfigurationProblems("\(folder): cannot be written: \(error)")
         }
-    }
-
-    private static func resolved(_ path: String) -> String? {
-        guard let resolved = unsafe realpath(path, nil) else { return nil }
-        defer { unsafe free(resolved) }
-        return unsafe String(cString: resolved)
     }
 }

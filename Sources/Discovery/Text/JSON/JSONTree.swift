@@ -10,7 +10,7 @@ package enum JSONTree: Equatable, Sendable {
     case number(String)
     case text(String)
     case list([JSONTree])
-    /// Sorted by name.
+    /// The parser sorts the members by name. A `JSONRecord` has an order of its own.
     case object([Member])
 
     package struct Member: Equatable, Sendable {
@@ -63,10 +63,13 @@ package enum JSONTree: Equatable, Sendable {
     /// The value of the member `name`; null if there is none, or if this is not an object.
     package subscript(name: String) -> JSONTree {
         guard case .object(let members) = self else { return .null }
-        return members.indices.first { members[$0].name == name }.map { members[$0].value } ?? .null
+        let index = members.indices.first {
+            members[$0].name.utf8.span.holdsSame(as: name.utf8.span)
+        }
+        return index.map { members[$0].value } ?? .null
     }
 
-    /// Sorted by name; empty if this is not an object.
+    /// Empty if this is not an object.
     package var members: [Member] {
         if case .object(let members) = self { members } else { [] }
     }
@@ -108,7 +111,7 @@ package enum JSONTree: Equatable, Sendable {
 
     // MARK: Writing
 
-    /// The value as JSON on one line, with members sorted by name.
+    /// The value as JSON on one line.
     package var json: String {
         var out: [UInt8] = []
         append(to: &out) { $1.append(quoted: $0.utf8.span) }

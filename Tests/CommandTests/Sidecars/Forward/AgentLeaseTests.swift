@@ -18,6 +18,34 @@ struct AgentLeaseTests {
         return world.served.map(\.route)
     }
 
+    @Test(arguments: [(true, true), (true, false), (false, true)])
+    func `a port that has closed and passed to another app shows no life`(
+        wasClosed: Bool, isKept: Bool
+    ) {
+        if !isKept { world.native(.register, "first") }
+        let before = world.served.count
+        world.setAll(.killed)
+        world.native(isKept ? .register : .renew, "first")
+        world.openPorts = wasClosed ? [] : [80]
+        world.wait(seconds: 3)
+        world.openPorts = [80]
+        world.native(.register, "second")
+        #expect(routes(after: 5).count - before == (wasClosed ? 1 : 2))
+        #expect(world.served.last?.body.contains("second".utf8) == true)
+    }
+
+    @Test(arguments: [6, 20])
+    func `a slow node gets the heartbeats that the agent has acknowledged`(seconds: Int) {
+        world.native(.register, "h")
+        world.setAll(.slow(seconds * TimeSpan.second))
+        for _ in 0..<5 {
+            let (heartbeat, before) = (world.native(.renew, "h"), world.served.count)
+            world.wait(seconds: 30)
+            #expect(heartbeat.response?.code == 0)
+            #expect(world.served[before...].contains { $0.route == .renew })
+        }
+    }
+
     @Test(arguments: [AgentWorld.NodeState.killed, .frozen, .waiting, .proxy(404)])
     func `a restarted provider is registered within 2 s, and never deregistered`(
         state: AgentWorld.NodeState
@@ -68,7 +96,9 @@ struct AgentLeaseTests {
             for host in ["alive", "dead"] { world.native(.renew, host) }
             world.wait(seconds: 30)
         }
-        (world.openPorts, world.registry) = ([80], { .native($0.route == .renew ? code : 0) })
+        (world.openPorts, world.registry) = (
+            [80], { .native($0.route == .renew ? .init(code) : 0) }
+        )
         #expect(routes(after: 2).dropFirst(2) == [.renew] + (code == 0 ? [] : [.register]))
         #expect(routes(after: 200).count == (code == 0 ? 3 : 4) && world.agent.writes.all.isEmpty)
     }
@@ -94,7 +124,7 @@ struct AgentLeaseTests {
     ])
     func `only the client's machine is probed`(url: String, client: String?, host: String) {
         var write = ServiceWrite(.registration, of: "h", lease: TimeSpan.minute)
-        write.addresses = [Array(url.utf8)]
+        write.place = ServiceWrite.place(among: [Array(url.utf8)])
         #expect(write.port(of: client, own: ["10.0.0.5"]) == ServerAddress(host: host, port: 80))
     }
 }

@@ -35,6 +35,7 @@ final class AgentWorld {
     var states = [NodeState.up, .up, .killed]
     var clusters = Array(repeating: ClusterIdentity(env: "dev", name: ""), count: 3)
     var dependsOnCaller = false
+    var honoursAge = true
     /// In milliseconds.
     var clockErrors: [Int64] = [0, 0, 0]
     /// Whether a proxy in between still delivers the writes that the agent has given up.
@@ -115,7 +116,9 @@ final class AgentWorld {
         (agent, calls, waiting) = (Agent(nodes: nodes), [:], [:])
         for (id, saved) in disk.sorted(by: { $0.key < $1.key }) {
             guard let file = StateFile(saved.bytes), let request = file.request else { continue }
-            _ = agent.restore(request, id: id, home: file.home, lastSign: signs[id] ?? now)
+            _ = agent.restore(
+                request, id: id, home: file.home, lastSign: signs[id] ?? now,
+                acknowledged: file.acknowledged.map { Instant($0.nanoseconds) })
         }
         for (key, list) in lists { agent.lists.restore(list, for: key, at: now) }
         log.append("restart")
@@ -124,12 +127,13 @@ final class AgentWorld {
     private func step(_ input: (inout AgentStep) -> Void) {
         var step = AgentStep(now: now) { [unowned self] due in
             if isDiskFull { return "the disk is full" }
-            (disk[due.id], signs[due.id]) = (StateFile(due), now)
+            let moment = Moment(wall: WallTime(now.nanoseconds), monotonic: now)
+            (disk[due.id], signs[due.id]) = (StateFile(due, at: moment), now)
             syncCount += 1
             return nil
         }
         input(&step)
-        var living: [Int] = []
+        var probed: [DueWrite] = []
         for action in step.actions {
             switch action {
             case .call(let id, let request, let attempt):
@@ -139,15 +143,16 @@ final class AgentWorld {
             case .cancel(let id): abandon(id)
             case .respond(let id, let response):
                 waiting.removeValue(forKey: id)?.response = response
-            case .probePort(let due):
-                let port = due.write.port(of: nil, own: [])?.port
-                if openPorts.contains(port ?? 0) { living.append(due.id) }
+            case .probePort(let due): probed.append(due)
             case .touch(let id): signs[id] = now
             case .erase(let id): disk[id] = nil
             case .log(let line): log.append(line)
             }
         }
-        for id in living { self.step { agent.noteLife(of: id, in: &$0) } }
+        for due in probed {
+            let isOpen = openPorts.contains(due.write.place?.port ?? 0)
+            self.step { agent.notePort(of: due, isOpen: isOpen, in: &$0) }
+        }
     }
 
     private func abandon(_ id: Int) {
@@ -208,6 +213,7 @@ final class AgentWorld {
         var statement = NodeStatement(clusters[node], zone: "z")
         (statement.lists, statement.dependsOnCaller) = (lists, dependsOnCaller)
         (statement.clock, statement.isWaiting) = (clock(of: node), states[node] == .waiting)
+        statement.honoursAge = honoursAge
         return states[node] == .bilibili ? nil : NodeStatement(text: statement.text)
     }
 }

@@ -223,11 +223,59 @@ struct AgentWriteTests {
         #expect(world.native(.renew, "h").response?.code == -503 && world.disk.isEmpty)
     }
 
-    @Test func `the deregistration of a lease is dropped after an hour`() {
+    @Test(arguments: [true, false])
+    func `an old write goes out with its age, or is dropped if the node would ignore that`(
+        honoursAge: Bool
+    ) {
         world.setAll(.killed)
         #expect(world.native(.cancel, "h").response?.code == 0)
-        world.wait(seconds: 3_602)
-        #expect(world.log.last?.contains("for an hour") == true && deliveredPaths().isEmpty)
+        world.wait(seconds: 1_800)
+        world.restart()
+        world.wait(seconds: 1_802)
+        world.honoursAge = honoursAge
+        #expect(deliveredPaths().isEmpty != honoursAge)
+        #expect(world.log.contains { $0.contains("for an hour") } != honoursAge)
+        #expect(ages.allSatisfy { (3_602_000...3_604_000).contains($0) })
+    }
+
+    private var ages: [Int] {
+        world.served.map { $0.headers[NodeStatement.ageHeader].flatMap { Int($0) } ?? 0 }
+    }
+
+    @Test func `a slow delivery does not make a registration look later than its deregistration`() {
+        world.setAll(.killed)
+        #expect(register("web").response?.isSuccess == true)
+        world.wait(200 * TimeSpan.millisecond)
+        world.setAll(.slow(TimeSpan.second))
+        while !world.calls.values.contains(where: \.request.isWrite) {
+            world.wait(100 * TimeSpan.millisecond)
+        }
+        #expect(world.put("service/deregister/web").response?.isSuccess == true)
+        world.wait(seconds: 1)
+        let first = world.now - ages[0] * TimeSpan.millisecond
+        world.setAll(.up)
+        world.wait(100 * TimeSpan.millisecond)
+        #expect(ages.count == 2 && world.now - ages[1] * TimeSpan.millisecond > first)
+    }
+
+    @Test func `what the agent cannot do itself waits for nodes that pause`() {
+        world.setAll(.frozen)
+        let permanent = #"&metadata={"discovery.lease":"permanent"}"#
+        func send() -> [AgentWorld.Exchange] {
+            [
+                world.get("/v1/health/service/unseen"), world.native(.set, "h"),
+                world.put("service/maintenance/web?enable=true"),
+                world.native(.register, "p\(world.now.nanoseconds)", permanent),
+            ]
+        }
+        var exchanges = send()
+        world.wait(seconds: 4)
+        exchanges += send()
+        world.wait(seconds: 4)
+        #expect(exchanges.allSatisfy { $0.response == nil })
+        world.setAll(.up)
+        world.wait(seconds: 1)
+        #expect(exchanges.allSatisfy { $0.response?.isSuccess == true })
     }
 
     @Test func `nothing is acknowledged that could not be kept, or that nobody would repeat`() {

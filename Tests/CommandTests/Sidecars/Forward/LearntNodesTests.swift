@@ -1,6 +1,8 @@
+import DiscoveryClientRules
 import DiscoveryCore
 import DiscoveryHTTP
 import DiscoveryShared
+import DiscoveryWire
 import TestSupport
 import Testing
 
@@ -18,21 +20,21 @@ struct LearntNodesTests {
         let body = AgentResponse.nodes(all) { $0 < 3 ? "near" : "far" }.plainBytes
         let statement = NodeStatement(ClusterIdentity(env: "dev", name: ""), zone: "near")
         nodes.learn(from: body, statement, at: first)
-        return nodes.addresses.map { "\($0)" }
+        return nodes.choice.learnt.map { "\($0)" }
     }
 
-    @Test func `three nodes are learnt, of the own zone first`() throws {
+    @Test func `three nodes of the own zone are learnt, and three of other zones`() throws {
         let near = try learnt(given: "10.0.0.1:7171")
-        #expect(near.count == 3 && Set(near.prefix(2)) == ["10.0.0.2:7171", "10.0.0.3:7171"])
+        #expect(near.count == 5 && Set(near.prefix(2)) == ["10.0.0.2:7171", "10.0.0.3:7171"])
         let far = try learnt(given: "10.0.0.1:7171", zone: "far")
-        #expect(far.sorted() == (4...6).map { "10.0.0.\($0):7171" })
+        #expect(far.count == 5 && far.prefix(3).sorted() == (4...6).map { "10.0.0.\($0):7171" })
     }
 
     @Test func `neither a plain address nor the own one is learnt in the place of a given one`()
         throws
     {
         let secure = try learnt(given: "https://nodes.example")
-        #expect(secure.sorted() == (1...3).map { "https://10.0.0.\($0):7443" })
+        #expect(secure.sorted() == (1...6).map { "https://10.0.0.\($0):7443" })
         #expect(try !learnt(given: "10.0.0.1:7171", own: "10.0.0.2:7171").contains("10.0.0.2:7171"))
     }
 

@@ -1,3 +1,4 @@
+import DiscoveryWire
 import Testing
 
 @testable import DiscoveryCommands
@@ -8,7 +9,7 @@ struct FollowerFailureTests {
         (-509, false, false), (404, false, false),
     ])
     func `a refusal that may pass ends no follower`(code: Int, atFirst: Bool, later: Bool) {
-        let failure = CommandFailure.refused(code: code, message: "")
+        let failure = CommandFailure.refused(code: .init(code), message: "")
         #expect([false, true].map(failure.endsFollower) == [atFirst, later])
     }
 }

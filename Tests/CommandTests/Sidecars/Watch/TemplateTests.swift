@@ -24,6 +24,12 @@ import Testing
         return (template.text { _ in filled }, filled.leftOut, filled.isEmpty)
     }
 
+    @Test func `an address without a scheme serves any scheme`() throws {
+        let row = try #require(try row("10.0.0.1:81", scheme: "grpc"))
+        #expect(row.words["host"] == "10.0.0.1" && row.words["port"] == "81")
+        #expect(try self.row("10.0.0.1") == nil)
+    }
+
     @Test func `words are those of the first address with the scheme`() throws {
         let row = try #require(try row("http://10.0.0.1:80/x?y", weight: 7))
         #expect(row.words["host"] == "10.0.0.1" && row.words["port"] == "80")

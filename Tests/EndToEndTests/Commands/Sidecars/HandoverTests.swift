@@ -68,25 +68,21 @@ extension SideBySideTests {
             }
             defer { for run in runs { end(run) } }
             #expect(try eventually { try lists(ports[0], node) && lists(ports[1], node) })
-            let names = try node.hostnames().sorted()
-            let seconds = startTogether ? ports : [ports[1]]
-            #expect(seconds.contains { names.last == "\(names[0]):\($0.number)" })
+            let ends = try node.hostnames().map { $0.split(separator: ":").last.map(String.init) }
+            #expect(Set(ends) == Set(ports.map { "\($0.number)" }))
         }
 
-        @Test(arguments: [false, true])
-        func `a program without a name takes the name of its crashed predecessor`(isSamePort: Bool)
-            throws
-        {
-            let (node, ports) = (try NodeProcess(), [try ReservedPort(), try ReservedPort()])
-            let first = try run(on: ports[0], node, name: [])
-            #expect(try eventually { try lists(ports[0], node) })
-            let machine = try #require(try node.hostnames().first)
+        @Test func `a program without a name replaces its crashed predecessor`() throws {
+            let (node, port) = (try NodeProcess(), try ReservedPort())
+            let first = try run(on: port, node, name: [])
+            #expect(try eventually { try lists(port, node) })
+            let name = try #require(try node.hostnames().first)
             end(first)
-            #expect(try node.register(machine, [("addrs", "http://\(ports[0].address)")]).code == 0)
-            let second = try run(on: ports[isSamePort ? 0 : 1], node, name: [])
+            #expect(try node.register(name, [("addrs", "http://\(port.address)")]).code == 0)
+            let second = try run(on: port, node, name: [])
             defer { end(second) }
-            #expect(eventually { second.errors.text.contains("demo.app as \(machine)\n") })
-            #expect(try node.hostnames() == [machine])
+            #expect(eventually { second.errors.text.contains("demo.app as \(name)\n") })
+            #expect(try node.hostnames() == [name])
         }
 
         @Test func `a port that another program opens later registers nothing`() throws {

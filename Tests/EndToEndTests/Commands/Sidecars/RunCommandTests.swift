@@ -210,6 +210,14 @@ extension SideBySideTests {
             #expect(try node.hostnames() == [])
         }
 
+        @Test func `the program does not outlive a run that is killed`() throws {
+            let node = try NodeProcess()
+            let program = try Program(node)
+            #expect(try eventually { try node.hostnames() == ["me"] })
+            program.child.send(SIGKILL)
+            #expect(eventually { program.child.errors.text.contains("stopping signal=SIGTERM") })
+        }
+
         @Test func `a program that never listens is never registered`() throws {
             let node = try NodeProcess()
             let port = try ReservedPort()

@@ -1,3 +1,4 @@
+import DiscoveryClientRules
 import DiscoveryCore
 import TestSupport
 import Testing

@@ -28,7 +28,7 @@ struct ExportCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let registry = try nodes.connect(seconds: HeldInstances.seconds)
-        if let response = try registry.askIfServed(.status), response.code == 0,
+        if let response = try registry.askIfServed(.status), response.code == .success,
             try response.data(API.Status.self).isFilling
         {
             CommandOutput.note(

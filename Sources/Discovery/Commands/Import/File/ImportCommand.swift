@@ -47,7 +47,7 @@ struct ImportCommand: ClientCommand {
         let registry = try nodes.connect(seconds: nil)
         do throws(CommandFailure) {
             try ImportLine.compare(&lines, at: registry)
-        } catch .refused(-403, let message) where dryRun {
+        } catch .refused(.forbidden, let message) where dryRun {
             throw .inconclusive("could not tell: \(message)")
         }
         let due = lines.filter { $0.isNew || (update && $0.differs) }
@@ -57,7 +57,7 @@ struct ImportCommand: ClientCommand {
             }
             let place = "\(file): line \(line.number)"
             if let refusal = line.refusal {
-                throw .refused(code: -400, message: "\(place): \(refusal)")
+                throw .refused(code: .invalid, message: "\(place): \(refusal)")
             }
             if line.isNew, let name = line.instance.key.names.first(where: KeyField.isPadded) {
                 CommandOutput.note("warning: \(place): the name \"\(name)\" has spaces around it")
@@ -87,7 +87,7 @@ struct ImportCommand: ClientCommand {
                 do throws(CommandFailure) {
                     try registry.ask(line.route, line.instance.fields).checked()
                     progress.withLock { $0.registered += 1 }
-                } catch .refused(-400, let message) where !line.declared.checks.isEmpty {
+                } catch .refused(.invalid, let message) where !line.declared.checks.isEmpty {
                     // The address that allowed the check was its program's, not this command's.
                     CommandOutput.note("\(place): \(title): \(message)")
                     progress.withLock { $0.refused += 1 }
@@ -104,7 +104,7 @@ struct ImportCommand: ClientCommand {
         }
         guard refused > 0 else { return }
         let message = "refused \(many(refused, "instance")) with checks; the others are registered"
-        throw .refused(code: -400, message: message)
+        throw .refused(code: .invalid, message: message)
     }
 
     private func report(_ lines: [ImportLine], due: [ImportLine]) throws(CommandFailure) {
@@ -146,7 +146,7 @@ struct ImportCommand: ClientCommand {
             file == "-" ? STDIN_FILENO : try TextFile.open(file)
         }
         var reader = TextReader(descriptor, bytesMax: ImportCommand.bytesMax)
-        var (all, numbers) = ([ImportLine](), [[String]: Int]())
+        var (all, numbers) = ([ImportLine](), [API.Key: Int]())
         for number in 1... {
             guard let text = try reading({ () throws(TextFileError) in try reader.line() }) else {
                 break
@@ -165,7 +165,7 @@ struct ImportCommand: ClientCommand {
                 throw malformed(line: number, error.message)
             }
             // Two lines for one instance would undo each other in every update.
-            if let first = numbers.updateValue(number, forKey: instance.key.names), update {
+            if let first = numbers.updateValue(number, forKey: instance.key), update {
                 throw .broken("\(file): line \(number): \(instance.title) is in line \(first) too")
             }
             all.append(ImportLine(number: number, instance: instance))

@@ -38,18 +38,18 @@ struct ImportLine {
         throws(CommandFailure)
     {
         for indices in Dictionary(
-            grouping: lines.indices, by: { lines[$0].instance.key.names.prefix(2) }
+            grouping: lines.indices, by: { lines[$0].instance.key.app }
         ).values {
             let key = lines[indices[0]].instance.key
             let all = try HeldInstances.of(
                 API.AppName(env: key.env, appid: key.appid), at: registry)
-            let held = Dictionary(all.map { ($0.key.names, $0) }) { $1 }
+            let held = Dictionary(all.map { ($0.key, $0) }) { $1 }
             var before: [ImportKey: WantedInstance] = [:]
             var after = before
             for index in indices {
                 let line = lines[index]
                 let forms = try lines[index].forms(
-                    beside: held[line.instance.key.names], at: registry)
+                    beside: held[line.instance.key], at: registry)
                 (before[line.key], after[line.key]) = (forms.before, forms.after)
             }
             for index in indices {
@@ -81,8 +81,8 @@ struct ImportLine {
             return (before, after)
         }
         route = .edit
-        if response.code == -404 { return (nil, after) }
-        if response.code == -400 {
+        if response.code == .notFound { return (nil, after) }
+        if response.code == .invalid {
             refusal = response.message
             return (before, after)
         }

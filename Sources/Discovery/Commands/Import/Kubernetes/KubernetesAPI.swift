@@ -126,19 +126,8 @@ struct KubernetesAPI {
         return LineStream(call, on: loop, retryAfter: retryAfter)
     }
 
-    func token() throws(CommandFailure) -> Substring? {
-        guard let tokenFile else { return nil }
-        let words: [Substring]
-        do {
-            words = try TextFile.read(tokenFile, bytesMax: 65_536).split(
-                whereSeparator: \.isWhitespace)
-        } catch {
-            throw .broken("\(tokenFile): cannot be read: \(error)")
-        }
-        guard words.count == 1, words[0].utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-            throw .broken("\(tokenFile): must have one token, and nothing else")
-        }
-        return words[0]
+    func token() throws(CommandFailure) -> String? {
+        try tokenFile.map { path throws(CommandFailure) in try Secret.file(path).read() }
     }
 
     private static func lines(of stream: LineStream, within time: TimeSpan)

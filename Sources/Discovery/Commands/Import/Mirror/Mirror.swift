@@ -36,7 +36,8 @@ struct Mirror {
                 return try attempt()
             } catch {
                 switch error {
-                case .inconclusive, .refused(...(-500), _): if !options.isFollowing { throw error }
+                case .inconclusive: if !options.isFollowing { throw error }
+                case .refused(let code, _) where code.isTemporary && options.isFollowing: break
                 default: throw error
                 }
                 log.noteFailure(error)

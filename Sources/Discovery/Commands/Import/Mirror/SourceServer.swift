@@ -17,12 +17,6 @@ struct SourceServer: Sendable {
         }
     }
 
-    /// Read for each request, because secrets rotate.
-    enum Secret: Sendable {
-        case text(String)
-        case file(String)
-    }
-
     /// "Consul" or "Eureka".
     let kind: String
     let endpoint: ServerAddress
@@ -135,31 +129,11 @@ struct SourceServer: Sendable {
 
     func credentials() throws(CommandFailure) -> [(name: String, value: String)] {
         var headers: [(name: String, value: String)] = []
-        if let token { headers.append(("X-Consul-Token", try Self.text(of: token))) }
+        if let token { headers.append(("X-Consul-Token", try token.read())) }
         if let (user, password) = login {
-            let pair = Data("\(user):\(try Self.text(of: password))".utf8)
+            let pair = Data("\(user):\(try password.read())".utf8)
             headers.append(("Authorization", "Basic " + pair.base64EncodedString()))
         }
         return headers
-    }
-
-    /// The error does not show the secret.
-    private static func text(of secret: Secret) throws(CommandFailure) -> String {
-        var (name, text) = ("the token or password", "")
-        switch secret {
-        case .text(let given): text = given
-        case .file(let path):
-            name = path
-            do {
-                let bytes = Array(try TextFile.read(path, bytesMax: 65_536).utf8)
-                text = String(decoding: bytes[...].trimmed, as: UTF8.self)
-            } catch {
-                throw .broken("\(path): cannot be read: \(error)")
-            }
-            // Without its token, the mirror would read as the anonymous user.
-            if text.isEmpty { throw .broken("\(path) is empty") }
-        }
-        if text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) { return text }
-        throw .broken("\(name) has a control character, or several lines")
     }
 }

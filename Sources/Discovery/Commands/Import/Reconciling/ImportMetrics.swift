@@ -11,7 +11,6 @@ final class ImportMetrics: Sendable {
     /// instances.
     typealias Gauges = [(name: String, help: String)]
 
-    /// Needs no escapes in a label.
     private let source: String
     private let gauges: Gauges
     private let figures: Mutex<[String: Figures]>
@@ -40,14 +39,11 @@ final class ImportMetrics: Sendable {
         func sum(_ figure: (Figures) -> Int) -> Int { all.map(figure).reduce(0, +) }
         let age = Int((now - (all.map(\.heard).min() ?? now)) / TimeSpan.second)
         let values = [age, sum(\.wanted), sum(\.kept), sum(\.refused)]
-        return zip(gauges, values).map { gauge, value in
-            """
-            # HELP discovery_import_\(gauge.name) \(gauge.help)
-            # TYPE discovery_import_\(gauge.name) gauge
-            discovery_import_\(gauge.name){source="\(source)"} \(value)
-
-            """
-        }.joined()
+        var page = PrometheusText()
+        for ((name, help), value) in zip(gauges, values) {
+            page.gauge("discovery_import_\(name)", help: help, labels: ["source": source], value)
+        }
+        return page.text
     }
 
     /// Starts an event loop, which serves the figures if `--metrics` has given an address.
@@ -85,7 +81,7 @@ final class ImportMetrics: Sendable {
         private let metrics: ImportMetrics
 
         private static let head = ReplyHead(
-            status: 200, reason: "OK", contentType: "text/plain; version=0.0.4")
+            status: 200, reason: "OK", contentType: PrometheusText.contentType)
 
         init(_ metrics: ImportMetrics, on loop: EventLoop) {
             (self.metrics, self.loop) = (metrics, loop)

@@ -1,3 +1,5 @@
+internal import DiscoveryWire
+
 extension ImportedInstances {
     /// Asks every node, because an instance that only one side of a partition has would return for
     /// good. `seesAllChosen`: the token is known to see every app with a chosen instance.
@@ -13,7 +15,8 @@ extension ImportedInstances {
                 let there = try target.at(node)
                 guard let list = try there.readWithCoverage() else {
                     throw .refused(
-                        code: -500, message: "the node has just started; try again in a minute")
+                        code: .notReady, message: "the node has just started; try again in a minute"
+                    )
                 }
                 let held = list.held.keys.filter(isChosen)
                 found.formUnion(held)

@@ -50,7 +50,7 @@ struct ImportedInstances: Sendable {
     private func get(_ more: NameValuePairs, seconds: Int) throws(CommandFailure) -> API.Imported? {
         let response = try registry.ask(
             .imported, [("env", env), ("source", source)] + more, seconds: seconds)
-        return response.code == -500 ? nil : try response.data(API.Imported.self)
+        return response.code == .notReady ? nil : try response.data(API.Imported.self)
     }
 
     /// Instances that take traffic go first, so that no app is empty in between. Throws if no node
@@ -70,7 +70,7 @@ struct ImportedInstances: Sendable {
             write throws(CommandFailure) -> ImportWrite.Refusal? in
             if let refusal = forbidden.withLock({ $0[write.key.app] }) { return refusal }
             let refusal = try send(write)
-            if refusal?.code == -403 { forbidden.withLock { $0[write.key.app] = refusal } }
+            if refusal?.code == .forbidden { forbidden.withLock { $0[write.key.app] = refusal } }
             return refusal
         }
         for answered in written { note(answered) }
@@ -97,7 +97,7 @@ struct ImportedInstances: Sendable {
         }
         do {
             let response = try registry.ask(route, fields, seconds: Self.callSeconds)
-            if [0, -404].contains(response.code) { return nil }
+            if [.success, .notFound].contains(response.code) { return nil }
             return .init(code: response.code, message: response.message)
         } catch {
             // One instance that is too large for a request must not stop the others.

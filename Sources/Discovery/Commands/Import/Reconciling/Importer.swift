@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -149,7 +150,7 @@ struct Importer<Source: InstanceSource> {
                 if let next = reconciler.note(write, isDone: refusal == nil) { writes.append(next) }
                 guard let refusal else { return }
                 log.reportOnce(Self.text(of: refusal, to: write))
-                let pause = refusal.isTemporary ? RoundSchedule.checkInterval : TimeSpan.minute
+                let pause = refusal.code.isTemporary ? RoundSchedule.checkInterval : TimeSpan.minute
                 retry = min(retry ?? .max, pause)
             }
             if writes.isEmpty { writes = reconciler.takeWrites(at: began) }
@@ -165,7 +166,7 @@ struct Importer<Source: InstanceSource> {
 
     /// An ACL refuses all instances of an app alike.
     private static func text(of refusal: ImportWrite.Refusal, to write: ImportWrite) -> String {
-        let title = refusal.code == -403 ? write.key.app : Source.Claim.title(of: write.key)
+        let title = refusal.code == .forbidden ? write.key.app : Source.Claim.title(of: write.key)
         return "\(title): \(refusal.failure)"
     }
 }

@@ -6,6 +6,11 @@ struct ImportKey: Hashable {
     let app: String
     let zone: String
     let hostname: String
+
+    static func == (one: Self, other: Self) -> Bool {
+        one.hostname.exact == other.hostname.exact && one.app.exact == other.app.exact
+            && one.zone.exact == other.zone.exact
+    }
 }
 
 /// An instance as its source wants it, in all that the source decides.

@@ -17,7 +17,7 @@ struct BilibiliNode {
         // The app does not exist, so a node that serves reads responds with -404.
         let fetched = try registry.ask(
             .fetch, [("env", "any"), ("appid", "no.such.app"), ("status", "1")], seconds: 3)
-        if fetched.code != -404 {
+        if fetched.code != .notFound {
             addNotReady("refuses reads with \(fetched.code): \(fetched.message)")
         }
         let entries = try registry.ask(.nodes, seconds: 3).data([API.Node].self)

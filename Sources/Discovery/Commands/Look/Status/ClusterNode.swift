@@ -40,7 +40,7 @@ struct ClusterNode: Sendable {
     {
         let query = [("env", env), ("appid", app), ("status", "1")]
         let response = try registry.ask(.fetch, query, seconds: seconds)
-        if response.code == -404 { return nil }
+        if response.code == .notFound { return nil }
         return try response.data(API.App.self).instances.map { instance in
             let plain = instance.addrs.first { $0.hasPrefix("http://") }
                 .flatMap { ServerAddress(url: String($0.dropFirst("http://".count))) }

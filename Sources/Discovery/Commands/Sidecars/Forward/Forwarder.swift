@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// Connects the `Agent` to the clients, the nodes, the clock and the state folder.
 final class Forwarder: LoopDelegate {
@@ -141,8 +142,9 @@ final class Forwarder: LoopDelegate {
                 guard let place = due.write.port(of: due.request.client, own: ownAddresses) else {
                     continue
                 }
-                loop.probe(place.host, port: place.port, timeoutMilliseconds: 500) { [self] in
-                    if $0 == .open { run { agent.noteLife(of: due.id, in: &$0) } }
+                loop.probe(place.host, port: place.port, timeoutMilliseconds: 500) {
+                    [self] result in
+                    run { agent.notePort(of: due, isOpen: result == .open, in: &$0) }
                 }
             case .touch(let id): folder?.touch(write: id)
             case .erase(let id): folder?.erase(write: id)
@@ -162,7 +164,7 @@ final class Forwarder: LoopDelegate {
         var head = ReplyHead(
             status: response.status, reason: response.status == 200 ? "OK" : "", contentType: "",
             headers: response.headers.fields)
-        if let conventions = client.conventions, let code = response.code {
+        if let conventions = client.conventions, let code = response.code?.rawValue {
             head = conventions.adapt(head, code: code)
             body = conventions.explain(body.bytes, code: code).map { SharedBody($0) } ?? body
         }

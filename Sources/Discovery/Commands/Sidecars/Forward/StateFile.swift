@@ -36,12 +36,13 @@ struct StateFile {
 
     // MARK: A write
 
-    init(_ due: DueWrite) {
+    init(_ due: DueWrite, at now: Moment) {
         body = due.request.body
+        let acknowledged = now.wall - (now.monotonic - min(due.acknowledged, now.monotonic))
         fields = .record([
             "format": .integer(Self.plainFormat), "method": .text(due.request.method.rawValue),
             "target": .text(due.request.target), "headers": Self.tree(due.request.headers),
-            "servers": .texts(due.home.servers),
+            "servers": .texts(due.home.servers), "acknowledged": acknowledged.tree,
             "cluster": due.home.cluster.map { .text($0.value) } ?? .null,
         ])
     }
@@ -51,6 +52,9 @@ struct StateFile {
             AgentRequest($0, fields["target"].text, headers: headers("headers"), body: body)
         }
     }
+
+    /// Nil in a file before release 2.1.
+    var acknowledged: WallTime? { fields["acknowledged"].integerIfAny.map { WallTime($0) } }
 
     /// Release 1.6 saved none.
     var home: ClusterHome? {

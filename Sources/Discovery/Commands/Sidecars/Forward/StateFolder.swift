@@ -90,11 +90,14 @@ final class StateFolder: Sendable {
         -> Bool
     {
         guard let (bytes, modified) = read(name), let file = StateFile(bytes) else { return false }
-        let time = now.monotonic - max(.zero, now.wall - modified)
+        func instant(_ time: WallTime) -> Instant { now.monotonic - max(.zero, now.wall - time) }
+        let time = instant(modified)
         if name.hasPrefix(Self.writePrefix) {
             guard let id = Int(name.dropFirst(Self.writePrefix.count)), let request = file.request
             else { return false }
-            return agent.restore(request, id: id, home: file.home, lastSign: time)
+            return agent.restore(
+                request, id: id, home: file.home, lastSign: time,
+                acknowledged: file.acknowledged.map(instant))
         }
         guard let (key, list) = file.list(confirmed: time) else { return false }
         let own = Self.name(of: key)
@@ -141,10 +144,12 @@ final class StateFolder: Sendable {
     /// Returns the problem if the write is not on the disk.
     func save(_ due: DueWrite) -> String? {
         let name = Self.writePrefix + "\(due.id)"
-        if replace(name, by: StateFile(due)), fsync(descriptor) == 0 { return nil }
-        let problem = "\(path): \(TextFileError.lastOfSystem)"
+        let problem =
+            replace(name, by: StateFile(due, at: Clocks.now))
+            ?? (fsync(descriptor) == 0 ? nil : .lastOfSystem)
+        guard let problem else { return nil }
         unsafe unlinkat(descriptor, name, 0)
-        return problem
+        return "\(path): \(problem)"
     }
 
     func touch(write id: Int) { unsafe utimensat(descriptor, Self.writePrefix + "\(id)", nil, 0) }
@@ -178,10 +183,9 @@ final class StateFolder: Sendable {
                 return
             }
             let file = StateFile(change.key, list, servers: servers, token: token)
-            if replace(name, by: file, modified: time) {
+            guard let problem = replace(name, by: file, modified: time) else {
                 return hasWarned.store(false, ordering: .relaxed)
             }
-            let problem = TextFileError.lastOfSystem
             if !hasWarned.exchange(true, ordering: .relaxed) {
                 CommandOutput.note("warning: lists cannot be saved in \(path): \(problem)")
             }
@@ -191,20 +195,15 @@ final class StateFolder: Sendable {
     }
 
     /// Only the owner may read the file, because checks and clients' headers hold secrets.
-    private func replace(_ name: String, by content: StateFile, modified: timespec? = nil) -> Bool {
-        let aside = name + Self.asideSuffix
-        let flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC
-        let file = unsafe openat(descriptor, aside, flags, 0o600)
-        guard file >= 0 else { return false }
-        let rest = writeAll(content.bytes[...], to: file)
-        if let modified, rest.isEmpty { unsafe futimens(file, [modified, modified]) }
-        let isDone =
-            unsafe rest.isEmpty && fsync(file) == 0
-            && renameat(descriptor, aside, descriptor, name) == 0
-        let failure = errno
-        close(file)
-        if !isDone { unsafe unlinkat(descriptor, aside, 0) }
-        errno = failure
-        return isDone
+    private func replace(_ name: String, by content: StateFile, modified: timespec? = nil)
+        -> TextFileError?
+    {
+        let code = FileReplacement.replace(
+            name, by: content.bytes, aside: name + Self.asideSuffix, in: descriptor, mode: 0o600
+        ) { file in
+            if let modified { unsafe futimens(file, [modified, modified]) }
+            return true
+        }
+        return code == 0 ? nil : .system(number: code)
     }
 }

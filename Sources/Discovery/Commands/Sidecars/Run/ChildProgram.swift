@@ -8,10 +8,11 @@ struct ChildProgram {
 
     /// Starts the program, which is looked for in `PATH`. No signal is blocked there, whatever this
     /// program blocks. `variables` replace the environment. `files`: the descriptors that become
-    /// the program's standard streams.
-    init(_ arguments: [String], variables: [String]? = nil, files: [Int32: Int32] = [:])
-        throws(CommandFailure)
-    {
+    /// the program's standard streams. `leadsGroup`: the program gets a process group of its own.
+    init(
+        _ arguments: [String], variables: [String]? = nil, files: [Int32: Int32] = [:],
+        leadsGroup: Bool = false
+    ) throws(CommandFailure) {
         // If this program was started with SIGCHLD ignored, it could not wait for a child.
         signal(SIGCHLD, SIG_DFL)
         guard let name = arguments.first else { throw .broken("give the program to run after --") }
@@ -25,8 +26,9 @@ struct ChildProgram {
         unsafe sigemptyset(&standard)
         unsafe sigaddset(&standard, SIGPIPE)
         unsafe posix_spawnattr_setsigdefault(&attributes, &standard)
+        let group = leadsGroup ? POSIX_SPAWN_SETPGROUP : 0
         unsafe posix_spawnattr_setflags(
-            &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
+            &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | group))
         var actions = unsafe posix_spawn_file_actions_t()
         unsafe posix_spawn_file_actions_init(&actions)
         defer { _ = unsafe posix_spawn_file_actions_destroy(&actions) }
@@ -46,6 +48,25 @@ struct ChildProgram {
             throw .broken("\(name): cannot be started: \(TextFileError.lastOfSystem)")
         }
         self.id = id
+    }
+
+    /// Lets the kernel send the program SIGTERM when this process ends, however it ends. The end of
+    /// a pipe that is closed first raises the signal at the other end.
+    func endWithThisProcess() throws(CommandFailure) {
+        let setSignal: Int32 = 10  // F_SETSIG, which Swift's module for glibc lacks.
+        for end in try Self.makePipe() {
+            _ = fcntl(end, F_SETOWN, id)
+            _ = fcntl(end, setSignal, SIGTERM)
+            _ = fcntl(end, F_SETFL, O_ASYNC)
+        }
+    }
+
+    /// The end to read from, and the end to write to. No child inherits them.
+    static func makePipe() throws(CommandFailure) -> [Int32] {
+        var ends: [Int32] = [-1, -1]
+        guard unsafe pipe(&ends) == 0 else { throw .broken("\(TextFileError.lastOfSystem)") }
+        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+        return ends
     }
 
     /// The exit code once the program has ended, as a shell reports it. Nil while it runs. Also
@@ -78,19 +99,24 @@ struct ChildProgram {
     }
 
     /// Runs a line of the shell to its end, and reaps orphans. Returns -1 if it could not be
-    /// started. `onDelay` is called after 5 s, and then every minute, with the seconds so far.
-    static func shell(_ line: String, onDelay: @escaping @Sendable (Int) -> Void) -> Int32 {
-        let (start, timer) = (Clocks.monotonic, DispatchSource.makeTimerSource())
-        timer.setEventHandler { onDelay(Int((Clocks.monotonic - start) / 1_000_000_000)) }
-        timer.schedule(deadline: .now() + .seconds(5), repeating: .seconds(60))
-        timer.activate()
-        defer { timer.cancel() }
-        do throws(CommandFailure) {
-            let code = try ChildProgram(["/bin/sh", "-c", line]).waitForEnding()
-            while waitpid(-1, nil, WNOHANG) > 0 {}
-            return code
-        } catch {
+    /// started. `mustEnd` is asked each second, with the seconds so far. If it says so, all
+    /// processes of the line are killed.
+    static func shell(_ line: String, mustEnd: @escaping @Sendable (Int) -> Bool) -> Int32 {
+        let child: ChildProgram
+        do { child = try ChildProgram(["/bin/sh", "-c", line], leadsGroup: true) } catch {
             return -1
         }
+        let (start, timer) = (ContinuousClock.now, DispatchSource.makeTimerSource())
+        timer.setEventHandler {
+            if mustEnd(Int((ContinuousClock.now - start).components.seconds)) {
+                kill(-child.id, SIGKILL)
+            }
+        }
+        timer.schedule(deadline: .now() + .seconds(1), repeating: .seconds(1))
+        timer.activate()
+        let code = child.waitForEnding()
+        timer.cancel()
+        while waitpid(-1, nil, WNOHANG) > 0 {}
+        return code
     }
 }

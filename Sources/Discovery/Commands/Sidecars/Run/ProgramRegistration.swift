@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -20,13 +21,14 @@ struct ProgramRegistration {
     }
 
     let caller: RegistryConnection
-    private(set) var key: [(String, String)]
+    /// Nil if the zone or the env has to come from the registry, and no node has responded yet.
+    private(set) var key: API.Key?
     let callSeconds: Int
     let owner: Owner
     var isRegistered = false
     /// Whether another program has registered under this name since.
     private(set) var isDisplaced = false
-    private(set) var hasPortInName = false
+    var pace = HeartbeatPace()
     var port = PortWatch()
     var listeners = Listeners()
     var status: String { port.isClosed ? "2" : "1" }
@@ -36,7 +38,7 @@ struct ProgramRegistration {
     private(set) var mayBeRegistered = false
     private var complaint = ""
 
-    init(caller: RegistryConnection, key: [(String, String)], callSeconds: Int, owner: Owner) {
+    init(caller: RegistryConnection, key: API.Key?, callSeconds: Int, owner: Owner) {
         self.owner = owner
         self.caller = caller
         self.key = key
@@ -46,9 +48,9 @@ struct ProgramRegistration {
     /// Asks the registry for the zone and the env that are not set. Returns whether the
     /// instance has its whole name.
     mutating func complete(_ instance: InstanceOptions) -> Bool {
-        if !key.isEmpty { return true }
+        if key != nil { return true }
         do throws(CommandFailure) {
-            key = try instance.key(at: caller, seconds: callSeconds).fields
+            key = try instance.key(at: caller, seconds: callSeconds, addresses: owner.addresses)
             return true
         } catch {
             note("\(error)", of: .register)
@@ -56,20 +58,14 @@ struct ProgramRegistration {
         }
     }
 
-    /// Leaves the name to another program, and begins anew as `NAME:PORT`.
-    mutating func addToName(port: UInt16) {
-        key = key.map { $0 == "hostname" ? ($0, "\($1):\(port)") : ($0, $1) }
-        (hasPortInName, mayBeRegistered, isDisplaced) = (true, false, false)
-    }
-
     /// The instances that have this name now; nil if no node says.
     func holders() -> [API.Instance]? {
-        let fields = key.filter { $0.0 != "hostname" } + [("status", "3")]
+        guard let key else { return nil }
+        let fields = key.fields.filter { $0.0 != "hostname" } + [("status", "3")]
         do throws(CommandFailure) {
             let response = try caller.ask(.fetch, fields, seconds: callSeconds)
-            if response.code == -404 { return [] }
-            let hostname = key.first { $0.0 == "hostname" }?.1
-            return try response.data(API.App.self).instances.filter { $0.key.hostname == hostname }
+            if response.code == .notFound { return [] }
+            return try response.data(API.App.self).instances.filter { $0.key == key }
         } catch {
             return nil
         }
@@ -78,19 +74,19 @@ struct ProgramRegistration {
     /// Sends a change, unless the registration has become another program's. The response to a
     /// renewal shows that. Returns whether the change was made.
     mutating func change(_ route: Route, _ fields: [(String, String)] = []) -> Bool {
-        mayBeRegistered && !isDisplaced && send(.renew) == 0 && !isDisplaced
-            && send(route, fields) == 0
+        mayBeRegistered && !isDisplaced && send(.renew) == .success && !isDisplaced
+            && send(route, fields) == .success
     }
 
     /// The code of the response, or nil if no node responds.
-    mutating func send(_ route: Route, _ fields: [(String, String)] = []) -> Int? {
+    mutating func send(_ route: Route, _ fields: [(String, String)] = []) -> ResultCode? {
         if route == .register { (mayBeRegistered, isDisplaced) = (true, false) }
         var failure = ""
-        var code: Int?
+        var code: ResultCode?
         do throws(CommandFailure) {
-            let response = try caller.ask(route, key + fields, seconds: callSeconds)
+            let response = try caller.ask(route, (key?.fields ?? []) + fields, seconds: callSeconds)
             code = response.code
-            if route == .renew, code == 0, let held = API.Instance(response.rawData),
+            if route == .renew, code == .success, let held = API.Instance(response.rawData),
                 !owner.owns(held)
             {
                 (isDisplaced, isRegistered) = (true, false)
@@ -98,13 +94,13 @@ struct ProgramRegistration {
                     line: "discovery run: another program has registered under this name; this "
                         + "program is registered again if the other program leaves")
             }
-            if response.code != 0, response.code != -404 {
+            if response.code != .success, response.code != .notFound {
                 failure = "the registry answered \(response.code): \(response.message)"
             }
         } catch {
             failure = "\(error)"
         }
-        if code == 0, !complaint.isEmpty {
+        if code == .success, !complaint.isEmpty {
             StandardStream.error.write(line: "discovery run: \(route.name) has succeeded")
             complaint = ""
         }

@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -11,9 +12,7 @@ final class Registrar: Sendable {
     private enum Wish { case keep, waiting, gone }
 
     private let instance: InstanceOptions
-    /// Names the instance in each request. Empty if the zone or the env has to come from the
-    /// registry, and no node has answered yet.
-    private let key: [(String, String)]
+    private let key: API.Key?
     private let content: [(String, String)]
     /// The address where the program has to listen before it is registered.
     private let place: ServerAddress
@@ -36,7 +35,6 @@ final class Registrar: Sendable {
     private let queue = DispatchQueue(label: "discovery.run")
 
     private static let probeMilliseconds = 100
-    private static let retryMilliseconds = 1000
     /// How often a displaced program looks whether its name is free.
     private static let displacedMilliseconds = 3_000
 
@@ -48,11 +46,11 @@ final class Registrar: Sendable {
     ) throws(CommandFailure) {
         instance = run.instance
         do throws(CommandFailure) {
-            key = try instance.key(at: caller, seconds: callSeconds).fields
+            key = try instance.key(at: caller, seconds: callSeconds, addresses: run.addr)
         } catch {
             // The program starts also if no node answers. Only a wrong setting is an error.
             if case .broken = error { throw error }
-            key = []
+            key = nil
         }
         let (metadata, declared) = try run.registration.declare(addresses: run.addr)
         owner = ProgramRegistration.Owner(addresses: run.addr)
@@ -176,9 +174,11 @@ final class Registrar: Sendable {
     private func advance(_ registration: inout ProgramRegistration) -> Int {
         if registration.isRegistered {
             let code = registration.send(.renew)
-            if code == -404 { return register(&registration) }
-            return code == nil || registration.isDisplaced
-                ? Registrar.retryMilliseconds : renewMilliseconds
+            if registration.isDisplaced {
+                return min(renewMilliseconds, Self.displacedMilliseconds)
+            }
+            let next = next(after: .renew, code, &registration)
+            return next.step == .register ? register(&registration) : next.milliseconds
         }
         let state = state(of: place, &registration)
         guard case .open(let address) = state else {
@@ -194,55 +194,43 @@ final class Registrar: Sendable {
     }
 
     private func register(_ registration: inout ProgramRegistration) -> Int {
-        guard registration.complete(instance) else { return Registrar.retryMilliseconds }
-        if !registration.mayBeRegistered || registration.isDisplaced, isNameInUse(&registration) {
-            registration.addToName(port: place.port)
+        guard registration.complete(instance), let key = registration.key else {
+            return next(after: .register, nil, &registration).milliseconds
         }
         // A renewal would keep the other program's instance alive.
         if registration.isDisplaced, registration.holders()?.allSatisfy(owner.owns) != true {
             return min(renewMilliseconds, Registrar.displacedMilliseconds)
         }
         let isNew = !registration.mayBeRegistered
-        if isNew { warnOfOther(registration) }
-        registration.isRegistered =
-            registration.send(.register, content + [("status", registration.status)]) == 0
-        registration.sentStatus = registration.status
+        if isNew { warnOfOthers(named: key, registration) }
+        let code = registration.send(.register, content + [("status", registration.status)])
+        (registration.isRegistered, registration.sentStatus) = (
+            code == .success, registration.status
+        )
         if registration.isRegistered, isNew {
-            let name = Dictionary(registration.key) { $1 }
             StandardStream.error.write(
-                line: "discovery run: registered \(name["appid"] ?? "") as "
-                    + "\(name["hostname"] ?? "")")
+                line: "discovery run: registered \(key.appid) as \(key.hostname)")
         }
-        // Programs that start together take one name, and only a renewal shows which has lost it.
-        let isSettled = registration.isRegistered && instance.host.hostname != nil
-        return isSettled ? renewMilliseconds : Registrar.retryMilliseconds
+        return next(after: .register, code, &registration).milliseconds
     }
 
-    /// Whether the program has the machine's name by default, and the holder of that name is
-    /// another program that still listens. A dead holder passes on its name, and so its drain.
-    private func isNameInUse(_ registration: inout ProgramRegistration) -> Bool {
-        guard instance.host.hostname == nil, !registration.hasPortInName else { return false }
-        let ownPorts = owner.addresses.compactMap { ServerAddress(address: $0)?.port }
-        let others = registration.holders()?.compactMap(\.addrs.first) ?? []
-        return others.compactMap(ServerAddress.init(address:)).contains { other in
-            switch state(of: other, &registration) {
-            case .foreign: true
-            case .open: !ownPorts.contains(other.port)
-            case .refused, .unknown: false
-            }
-        }
+    private func next(
+        after step: HeartbeatPace.Step, _ code: ResultCode?,
+        _ registration: inout ProgramRegistration
+    ) -> (step: HeartbeatPace.Step, milliseconds: Int) {
+        var random = SystemRandomNumberGenerator()
+        let next = registration.pace.next(
+            after: step, code: code, interval: .milliseconds(renewMilliseconds), using: &random)
+        return (next.step, Int(next.pause / .milliseconds(1)))
     }
 
     /// Says whom the program is about to replace: an instance of the same name at another address.
-    private func warnOfOther(_ registration: ProgramRegistration) {
-        let name = Dictionary(registration.key) { $1 }
-        for instance in registration.holders() ?? [] {
-            let others = instance.addrs
-            if others == owner.addresses { continue }
+    private func warnOfOthers(named key: API.Key, _ registration: ProgramRegistration) {
+        for other in registration.holders() ?? [] where other.addrs != owner.addresses {
             CommandOutput.note(
-                "discovery run: this program replaces \(name["hostname"] ?? "") at "
-                    + "\(others.joined(separator: " ")). If both run, give one of them another "
-                    + "name: discovery run \(name["appid"] ?? "") NAME …")
+                "discovery run: this program replaces \(key.hostname) at "
+                    + "\(other.addrs.joined(separator: " ")). If both run, give one of them "
+                    + "another name: discovery run \(key.appid) NAME …")
         }
     }
 }

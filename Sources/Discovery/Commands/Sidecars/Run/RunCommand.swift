@@ -14,8 +14,8 @@ struct RunCommand: ClientCommand {
             waiting. When the program ends, the instance is deregistered at once, unless another \
             program has registered under the same name in the meantime.
 
-            Without a hostname, the instance takes the machine's name. If a running program of the \
-            same app has that name, the instance is named MACHINE:PORT.
+            Without a hostname and the variable HOSTNAME, the instance is named MACHINE:PORT, with \
+            the port of its first address.
 
             To stop the program, send SIGTERM, SIGINT or SIGQUIT to discovery run. First the \
             status of the instance is set to waiting, so that consumers stop calling it. After \
@@ -24,7 +24,8 @@ struct RunCommand: ClientCommand {
             plus six seconds for each node.
 
             Ctrl-C reaches the program directly, so the instance is deregistered at once. SIGHUP, \
-            SIGUSR1 and SIGUSR2 are passed on to the program.
+            SIGUSR1 and SIGUSR2 are passed on to the program. If discovery run is killed, the \
+            program gets SIGTERM.
 
             EXAMPLE
               $ discovery run demo.hello --addr http://127.0.0.1:8080 -- \\
@@ -80,6 +81,7 @@ struct RunCommand: ClientCommand {
         let registry = try RegistryConnection(try nodes.addresses, isSidecar: true)
         let registrar = try Registrar(self, registry)
         let child = try ChildProgram(program)
+        try child.endWithThisProcess()
         registrar.begin()
         let code = follow(child, registrar, signals)
         registrar.cancel(within: registrar.answerSeconds)

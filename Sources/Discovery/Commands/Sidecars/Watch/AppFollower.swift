@@ -1,6 +1,6 @@
+internal import DiscoveryClientRules
 internal import DiscoveryShared
 internal import DiscoveryWire
-import Glibc
 
 /// Follows the instances of some apps by polls, which nodes hold until something changes.
 struct AppFollower {
@@ -20,9 +20,8 @@ struct AppFollower {
     private(set) var apps: [App]
     private var cursor = PollCursor()
     private var decoder = ListDecoder()
-    private var pace = PollPace()
-    private var random = SystemRandomNumberGenerator()
-    private var (isLost, hasWorked) = (false, false)
+    private var loop = PollLoop(
+        advice: "trying again; until then the last known instances are kept")
     /// When `confirm` asks next, monotonic.
     private var nextConfirmation: UInt64 = 0
 
@@ -39,73 +38,65 @@ struct AppFollower {
     mutating func next(
         _ registry: RegistryConnection
     ) throws(CommandFailure) -> (lists: JSONMap<API.App>, tree: JSONTree)? {
-        let began = Clocks.monotonic
         var news: (lists: JSONMap<API.App>, tree: JSONTree)?
-        var outcome = PollPace.Outcome.failure
-        do throws(CommandFailure) {
+        var loop = self.loop
+        try loop.run { () throws(CommandFailure) in
             let response = try registry.ask(
                 .polls, seconds: AppFollower.pollSeconds, hold: nil, fields: { fields(for: $0) })
-            guard response.code == 0 || response.code == -304 else {
+            guard response.code == .success || response.code == .unchanged else {
                 throw .refused(code: response.code, message: response.message)
             }
             cursor.answered(by: "\(response.node)", now: .now)
-            if isLost { StandardStream.error.write(line: "the registry answers again") }
-            (isLost, hasWorked) = (false, true)
             let tree = cursor.expand(response.rawData)
-            let lists = try response.reading { () throws(Rejection) in
-                try decoder.lists(in: response.code == 0 ? tree : .null)
-            }
+            let lists = try response.reading { () throws(Rejection) in try decoder.lists(in: tree) }
             if take(lists) { news = (lists, tree) }
-            outcome = news == nil ? .noNews : .news
-        } catch {
-            if error.endsFollower(hasWorked: hasWorked) { throw error }
-            lost(error)
+            return news != nil
         }
-        let pause = pace.pause(
-            after: outcome, in: .nanoseconds(Clocks.monotonic - began),
-            of: .seconds(AppFollower.pollSeconds), using: &random)
-        if let pause { usleep(UInt32(pause / .microseconds(1))) }
+        self.loop = loop
+        if loop.isLost { (cursor, nextConfirmation) = (PollCursor(), 0) }
         return news
     }
 
-    /// Polls say nothing of an app that is denied, or that the node has never known. So every half
-    /// minute `confirm` asks for each app, with a status that few instances have.
-    mutating func confirm(at registry: RegistryConnection) {
-        guard !isLost, Clocks.monotonic >= nextConfirmation else { return }
+    /// Polls say nothing of an app that is denied, or that has had no instance up. So every half
+    /// minute `confirm` asks for each app; for a known one, with a status that few instances have.
+    /// `hasFile`: an earlier run has written instances, which an empty list would replace.
+    mutating func confirm(at registry: RegistryConnection, hasFile: Bool) {
+        guard !loop.isLost, Clocks.monotonic >= nextConfirmation else { return }
         nextConfirmation = Clocks.monotonic + 30_000_000_000
         for (index, app) in apps.enumerated() where app.data == nil || app.hasInstances {
             let response: NodeResponse
             do throws(CommandFailure) {
-                let fields = [("env", env), ("appid", app.name), ("status", "2")]
+                let status = app.data == nil ? "1" : "2"
+                let fields = [("env", env), ("appid", app.name), ("status", status)]
                 response = try registry.ask(.fetch, fields, seconds: 2)
             } catch {
                 return
             }
-            apps[index].isDenied = response.code == -403
+            apps[index].isDenied = response.code == .forbidden
+            let list = app.data == nil ? try? response.data(API.App.self) : nil
+            guard response.code == .notFound || list?.instances.isEmpty == true else { continue }
             // A node that has just restarted empty has not taken the known instances out.
-            let mayLack =
+            let isNewNode =
                 cursor.latest(of: app.name, at: "\(response.node)", hasList: true, now: .now) == 0
-            guard response.code == -404, app.data == nil || !mayLack && !mayRefill(registry)
-            else { continue }
+            if app.data != nil, isNewNode { continue }
+            if app.data != nil || hasFile, mayRefill(response.node, registry) { continue }
             apps[index].data = API.App()
             cursor.forget(app.name)
         }
     }
 
     /// Behind a proxy, the restart of a node can go unnoticed. A bilibili node has no such route.
-    private func mayRefill(_ registry: RegistryConnection) -> Bool {
+    private func mayRefill(_ node: ServerAddress, _ registry: RegistryConnection) -> Bool {
         do throws(CommandFailure) {
-            guard let response = try registry.askIfServed(.status), response.code == 0 else {
-                return false
-            }
-            return try response.data(API.Status.self).isFilling
+            guard let response = try registry.askIfServed(.status), response.code != .forbidden
+            else { return false }
+            return try response.data(API.Status.self).isFilling || response.node != node
         } catch {
             return true
         }
     }
 
-    /// Proxies take request lines of 8 KiB, and nodes headers of 16. Escaping at most triples a
-    /// name.
+    /// Proxies take request lines of 8 KiB, and escaping at most triples a name.
     private var hasRoomForCursors: Bool {
         apps.reduce(0) { $0 + 90 + 3 * $1.name.utf8.count } < 7_000
     }
@@ -133,15 +124,5 @@ struct AppFollower {
             (isNews, apps[index].isDenied, apps[index].data) = (true, false, news)
         }
         return isNews
-    }
-
-    private mutating func lost(_ failure: CommandFailure) {
-        if !isLost {
-            failure.tell()
-            StandardStream.error.write(
-                line: "trying again; until then the last known instances are kept")
-        }
-        (isLost, nextConfirmation) = (true, 0)
-        cursor.forgetTimestamps(of: cursor.node)
     }
 }

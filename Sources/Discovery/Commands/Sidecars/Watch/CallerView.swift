@@ -37,7 +37,7 @@ enum CallerView {
         let rule = zone.flatMap { data.scheduler.schedule[$0] }
         let (_, finals) = Balancing.weights(
             of: weights, shares: rule.map { shares in zones.map { max(0, shares[$0.name] ?? 0) } },
-            own: zones.firstIndex { $0.name == zone })
+            own: zones.firstIndex { $0.name.exact == zone?.exact })
         return pairs(zones.map(\.instances), finals)
     }
 

@@ -3,42 +3,31 @@ internal import DiscoveryWire
 /// Tells what has changed in the lists of some apps, one line for each instance: `+` came, `-`
 /// went, `~` changed.
 struct ListChanges {
-    private struct Key: Hashable {
-        let app: String
-        let zone: String
-        let hostname: String
-    }
-
     /// The lists that the last lines were about, by app.
-    private var told: [String: API.App] = [:]
+    private var told: [ExactName: API.App] = [:]
 
     /// The changes since the last call.
     mutating func lines(_ apps: JSONMap<API.App>) -> [String] {
         var lines: [String] = []
         for app in apps.entries {
-            let (old, new) = (told[app.name]?.zones ?? .blank, app.value.zones)
-            for zone in Set((old.entries + new.entries).map(\.name)) {
+            let (old, new) = (told[app.name.exact]?.zones ?? .blank, app.value.zones)
+            for zone in Set((old.entries + new.entries).map(\.name.exact)).map(\.description) {
                 let (before, after) = (old[zone] ?? [], new[zone] ?? [])
                 let (gone, added) = before.differingRange(from: after)
-                let known = Self.facts(of: before[gone], app.name, zone)
-                let present = Self.facts(of: after[added], app.name, zone)
+                let known = Self.facts(of: before[gone])
+                let present = Self.facts(of: after[added])
                 for (key, _) in known where present[key] == nil { lines.append(line("-", key, "")) }
                 for (key, facts) in present where known[key] != facts {
                     lines.append(line(known[key] == nil ? "+" : "~", key, facts))
                 }
             }
-            told[app.name] = app.value
+            told[app.name.exact] = app.value
         }
         return lines.sorted()
     }
 
-    private static func facts(of instances: ArraySlice<API.Instance>, _ app: String, _ zone: String)
-        -> [Key: String]
-    {
-        let pairs = instances.filter(\.isUp).map {
-            (Key(app: app, zone: zone, hostname: $0.key.hostname), facts(of: $0))
-        }
-        return Dictionary(pairs) { $1 }
+    private static func facts(of instances: ArraySlice<API.Instance>) -> [API.Key: String] {
+        Dictionary(instances.filter(\.isUp).map { ($0.key, facts(of: $0)) }) { $1 }
     }
 
     private static func facts(of instance: API.Instance) -> String {
@@ -56,8 +45,8 @@ struct ListChanges {
             && ["run", "ids", "hosts", "consul", "eureka"].contains(String(words[1]))
     }
 
-    private func line(_ sign: String, _ key: Key, _ facts: String) -> String {
-        let line = "\(sign) \(key.app)  \(key.zone)  \(key.hostname)"
+    private func line(_ sign: String, _ key: API.Key, _ facts: String) -> String {
+        let line = "\(sign) \(key.appid)  \(key.zone)  \(key.hostname)"
         return Message.shown(facts.isEmpty ? line : "\(line)  \(facts)")
     }
 }

@@ -4,7 +4,8 @@ internal import DiscoveryWire
 /// decoded again.
 struct ListDecoder {
     /// The last instances of each app and zone.
-    private var known: [String: [String: (trees: [JSONTree], instances: [API.Instance])]] = [:]
+    private var known: [ExactName: [ExactName: (trees: [JSONTree], instances: [API.Instance])]] =
+        [:]
 
     mutating func lists(in data: JSONTree) throws(Rejection) -> JSONMap<API.App> {
         JSONMap(
@@ -16,18 +17,18 @@ struct ListDecoder {
     private mutating func list(of app: JSONTree.Member)
         throws(Rejection) -> API.App
     {
-        let old = known.removeValue(forKey: app.name) ?? [:]
+        let old = known.removeValue(forKey: app.name.exact) ?? [:]
         let zones = app.value["instances"].members
         // A node that is set up for brpc has another shape.
         if zones.isEmpty { return try API.App(json: app.value) }
         var list = try API.App(json: app.value.adding(["instances": .object([])]))
         list.zones = JSONMap(
             try zones.map { zone throws(Rejection) in
-                var instances = old[zone.name]?.instances ?? []
+                var instances = old[zone.name.exact]?.instances ?? []
                 let trees = zone.value.items
-                let (gone, new) = (old[zone.name]?.trees ?? []).differingRange(from: trees)
+                let (gone, new) = (old[zone.name.exact]?.trees ?? []).differingRange(from: trees)
                 instances.replaceSubrange(gone, with: try trees[new].map(API.Instance.init(json:)))
-                known[app.name, default: [:]][zone.name] = (trees, instances)
+                known[app.name.exact, default: [:]][zone.name.exact] = (trees, instances)
                 return (zone.name, instances)
             })
         return list

@@ -29,7 +29,7 @@ struct RenderedFile {
     private var apps: [AppFollower.App] = []
     private var shares: [String: Share] = [:]
     /// Whether a step has failed, or a look-up may change the file, without news from the registry.
-    private var isRetryDue = false
+    private(set) var isRetryDue = false
     /// Whether the command has to run. True at the start, because an earlier `watch` may have been
     /// stopped between replacing the file and running the command.
     private var isCommandDue: Bool
@@ -40,6 +40,7 @@ struct RenderedFile {
     private var told: Set<String> = []
     private var telling: Set<String> = []
 
+    private static let commandSecondsMax = 60
     private static let usualPause = 500
     /// The largest weight that HAProxy accepts.
     private static let usualWeightMax: Int32 = 256
@@ -81,22 +82,25 @@ struct RenderedFile {
         }
         CommandOutput.note(message)
         shares = [:]
-        advance(apps)
     }
 
-    mutating func retry() {
-        if isRetryDue { advance(apps) }
-    }
+    var hasContent: Bool { output.text?.isEmpty == false }
 
-    /// Brings the file up to date, also if another program has changed it.
-    mutating func advance(_ apps: [AppFollower.App]) {
+    /// Brings the file up to date, also if another program has changed it. `isOutdated`: whether a
+    /// newer list is waiting.
+    mutating func advance(_ apps: [AppFollower.App], isOutdated: @escaping @Sendable () -> Bool) {
         (self.apps, hasReplaced, isRetryDue, telling) = (apps, false, false, [])
         let mayRun = render() && isCommandDue
         if mayRun, let command {
             let status = ChildProgram.shell(command) { [path] seconds in
-                let line =
-                    "\(command): still runs after \(seconds) s; \(path) is not updated meanwhile"
-                CommandOutput.note(line)
+                let mustEnd = seconds >= Self.commandSecondsMax && isOutdated()
+                let effect =
+                    mustEnd
+                    ? "it is ended, because a newer list waits" : "\(path) is not updated meanwhile"
+                if mustEnd || seconds % 60 == 5 {
+                    CommandOutput.note("\(command): still runs after \(seconds) s; \(effect)")
+                }
+                return mustEnd
             }
             isCommandDue = status != 0
             if isCommandDue {

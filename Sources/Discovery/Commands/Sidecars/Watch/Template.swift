@@ -14,9 +14,13 @@ struct Template {
         /// `weight`: the final one. Nil if the instance has no address of the scheme that can be
         /// called.
         init?(app: String, _ instance: API.Instance, weight: Int64, scheme: String) {
-            let ends = instance.addrs.filter {
-                $0.lowercased().hasPrefix("\(scheme.lowercased())://")
-            }
+            // An address without a scheme serves any, as in Consul's API, but is the last choice.
+            let start = "\(scheme.lowercased())://"
+            let ends =
+                instance.addrs.filter { $0.lowercased().hasPrefix(start) }
+                + instance.addrs.filter { !$0.contains("://") && $0.contains(":") }.map {
+                    start + $0
+                }
             // A scope, as in fe80::1%eth0, is the provider's own, and nginx cannot load it.
             let callable = ends.lazy.compactMap(ServerAddress.init(address:))
             guard let end = callable.first(where: { !$0.host.contains("%") }) else { return nil }

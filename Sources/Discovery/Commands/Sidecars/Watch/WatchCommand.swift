@@ -1,9 +1,7 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryShared
 internal import DiscoveryWire
-internal import Dispatch
 import Glibc
-internal import Synchronization
 
 /// `discovery watch APPID…`: every change, printed or put into a file.
 struct WatchCommand: ClientCommand {
@@ -19,8 +17,9 @@ struct WatchCommand: ClientCommand {
             With --template and --output, the instances are written to a file instead. Use this \
             for a program that reads its backends from a file, such as nginx. The file is replaced \
             atomically, and only if its content changed. Then the --exec command runs, and is \
-            retried if it fails. An app without a usable instance gets one row with the address \
-            127.0.0.1:1, which refuses connections. SIGHUP makes watch read the template again.
+            retried if it fails. It is ended after 60 s if a newer list is waiting. An app \
+            without a usable instance gets one row with the address 127.0.0.1:1, which refuses \
+            connections. SIGHUP makes watch read the template again.
 
             TEMPLATE
               upstream demo {
@@ -120,7 +119,7 @@ struct WatchCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(SharedFile.init)
+        let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(FileRenderer.init)
         Termination.begin(onHangUp: file?.reload ?? CommandCredentials.takeHangUp)
         let registry = try RegistryConnection(try nodes.addresses, isSidecar: true)
         // A template names its apps as they were given.
@@ -139,11 +138,10 @@ struct WatchCommand: ClientCommand {
             CommandOutput.note(advice + "the changes of all apps")
         }
         var changes = ListChanges()
-        file?.keepRetrying()
         while true {
             if let file {
-                follower.confirm(at: registry)
-                file.advance(follower.apps)
+                follower.confirm(at: registry, hasFile: file.hasExisted)
+                file.offer(follower.apps)
             }
             guard let data = try follower.next(registry), file == nil else { continue }
             if format.json {
@@ -154,24 +152,6 @@ struct WatchCommand: ClientCommand {
                     try CommandOutput.write(line: "\(time) \(line)")
                 }
             }
-        }
-    }
-}
-
-/// Lets a signal's thread and a timer render the file while the main thread waits for a poll.
-private final class SharedFile: Sendable {
-    private let file: Mutex<RenderedFile>
-
-    init(_ file: RenderedFile) { self.file = Mutex(file) }
-
-    func advance(_ apps: [AppFollower.App]) { file.withLock { $0.advance(apps) } }
-
-    @Sendable func reload() { file.withLock { $0.readTemplateAgain() } }
-
-    func keepRetrying() {
-        DispatchQueue.global().asyncAfter(deadline: .now() + 2) {
-            self.file.withLock { $0.retry() }
-            self.keepRetrying()
         }
     }
 }

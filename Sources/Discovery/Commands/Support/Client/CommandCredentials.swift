@@ -77,21 +77,13 @@ final class CommandCredentials: Sendable {
         state.problems = problems
     }
 
-    /// Empty if there is none. The error does not show the token.
+    /// Empty if there is none.
     static func token() throws(CommandFailure) -> String {
-        var (name, token) = ("DISCOVERY_TOKEN", Environment["DISCOVERY_TOKEN"] ?? "")
-        if let path = Environment["DISCOVERY_TOKEN_FILE"] {
-            name = "DISCOVERY_TOKEN_FILE: \(path)"
-            do {
-                let bytes = Array(try TextFile.read(path, bytesMax: 4_096).utf8)
-                token = String(decoding: bytes[...].trimmed, as: UTF8.self)
-            } catch {
-                throw .broken("\(name): \(error)")
-            }
-            if token.isEmpty { throw .broken("\(name) is empty") }
+        let given = Secret.text(Environment["DISCOVERY_TOKEN"] ?? "", name: "DISCOVERY_TOKEN")
+        guard let path = Environment["DISCOVERY_TOKEN_FILE"] else { return try given.read() }
+        do { return try Secret.file(path).read() } catch {
+            throw .broken("DISCOVERY_TOKEN_FILE: \(error)")
         }
-        if token.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) { return token }
-        throw .broken("\(name) has a control character, or several lines")
     }
 
     private static var certificateTexts: [Text] {

@@ -8,7 +8,7 @@ struct NodeResponse {
         "not on disk yet: the node's store is behind or failing; see the node's log"
 
     let node: ServerAddress
-    let code: Int
+    let code: ResultCode
     let message: String
     /// The whole body, for `--json`, which keeps what a later release has added.
     let tree: JSONTree
@@ -26,7 +26,7 @@ struct NodeResponse {
                 text =
                     "no route \(route.name): is this a bilibili node, or an old release? (\(text))"
             }
-            throw .refused(code: reply.status, message: text)
+            throw .refused(code: ResultCode(reply.status), message: text)
         case .success(let reply):
             // `discovery forward` gives the cause in the body.
             let text = String(decoding: reply.body.prefix(200), as: UTF8.self)
@@ -41,18 +41,18 @@ struct NodeResponse {
         guard let code = tree["code"].integerIfAny else {
             throw .inconclusive("the answer is not from a registry; check the address")
         }
-        (self.node, self.code, message) = (node, Int(code), tree["message"].text)
+        (self.node, self.code, message) = (node, ResultCode(Int(code)), tree["message"].text)
     }
 
     var rawData: JSONTree { tree["data"] }
 
-    /// Throws unless the code is 0. `notFound`: the message for -404.
+    /// Throws unless the request has succeeded. `notFound`: the message for that code.
     @discardableResult
     func checked(_ notFound: String = "") throws(CommandFailure) -> NodeResponse {
-        if code == 0 { return self }
+        if code == .success { return self }
         // Messages name the parameter of the API.
         let message = message.replacing("force=true", with: "--force")
-        throw code == -404 ? .negative(notFound) : .refused(code: code, message: message)
+        throw code == .notFound ? .negative(notFound) : .refused(code: code, message: message)
     }
 
     func data<Body: JSONCodable>(_ type: Body.Type = Body.self) throws(CommandFailure) -> Body {

@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
@@ -14,15 +15,12 @@ final class RegistryConnection: Sendable {
     let deadline: Deadline
     private let client: BlockingHTTPClient
     private let isSidecar: Bool
-    private let failover: Mutex<Failover<ServerAddress>>
     private let avoided = Mutex<[ServerAddress]>([])
     private let learnt: Mutex<LearntNodes>
     /// Enough for a response about some three million instances.
     private static let replyBytesMax = 1 << 30
     /// Beyond `Route.seconds`, so that `forward` can ask a second node.
     private static let graceSeconds = 5
-    /// The HTTP statuses that blame the size of a request, whatever the state of other nodes.
-    private static let tooLarge = [413, 414, 431]
 
     /// `isSidecar`: the command acts for a program, as `run` and `watch` do. Nodes then count its
     /// polls as a consumer's, `forward` stands in for the nodes in an outage, and the command
@@ -33,7 +31,6 @@ final class RegistryConnection: Sendable {
     ) throws(CommandFailure) {
         (self.nodes, self.deadline, self.isSidecar) = (nodes, deadline, isSidecar)
         self.client = if let client { client } else { try BlockingHTTPClient(for: nodes) }
-        failover = Mutex(Failover(nodes))
         learnt = Mutex(LearntNodes(given: nodes, zone: Environment["ZONE"]))
         if isSidecar { followNodes(after: 0) }
     }
@@ -44,22 +41,24 @@ final class RegistryConnection: Sendable {
     }
 
     /// Asks this node first from now on.
-    func prefer(_ node: ServerAddress) {
-        failover.withLock {
-            $0.order = [node] + $0.order.filter { $0 != node && nodes.contains($0) }
-        }
-    }
+    func prefer(_ node: ServerAddress) { learnt.withLock { $0.choice.use(node) } }
 
     /// An avoided node is asked only if all nodes are avoided.
     func setAvoided(_ isAvoided: Bool, _ node: ServerAddress) {
         avoided.withLock { $0 = $0.filter { $0 != node } + (isAvoided ? [node] : []) }
-        if isAvoided { failover.withLock { $0.moveOn(from: node) } }
+        if isAvoided { moveOn(from: node) }
     }
 
-    private var candidates: [ServerAddress] {
-        let (order, avoided) = (failover.withLock { $0.order }, avoided.withLock { $0 })
-        let others = order.filter { !avoided.contains($0) }
-        return others.isEmpty ? order : others
+    private func moveOn(from node: ServerAddress) {
+        learnt.withLock { $0.choice.moveOn(from: node) }
+    }
+
+    /// `first`: the node in use and the given nodes. `spare`: the other learnt nodes.
+    private var candidates: (first: [ServerAddress], spare: [ServerAddress]) {
+        let (order, avoided) = (learnt.withLock(\.choice.order), avoided.withLock { $0 })
+        let first = order.filter { $0 == order[0] || nodes.contains($0) }
+        let others = first.filter { !avoided.contains($0) }
+        return (others.isEmpty ? first : others, order.filter { !first.contains($0) })
     }
 
     /// Throws if no node responds, but never because of the code in a response. `seconds`: for each
@@ -80,8 +79,7 @@ final class RegistryConnection: Sendable {
     {
         var (failures, refusedByHTTP) = ([String](), [CommandFailure]())
         var refusal: NodeResponse?
-        let (first, seconds) = (candidates, seconds ?? route.seconds + Self.graceSeconds)
-        let spare = learnt.withLock(\.addresses).filter { !first.contains($0) }
+        let ((first, spare), seconds) = (candidates, seconds ?? route.seconds + Self.graceSeconds)
         lazy var confirmed = ofCluster(spare)
         for (index, node) in (first + spare).enumerated() {
             let isAsked =
@@ -89,7 +87,7 @@ final class RegistryConnection: Sendable {
                 ? nodes.contains(node) || ofCluster([node]) == [node]
                 : refusal == nil && confirmed.contains(node)
             guard isAsked else {
-                failover.withLock { $0.order.removeAll { $0 == node } }
+                moveOn(from: node)
                 continue
             }
             do throws(CommandFailure) {
@@ -97,22 +95,20 @@ final class RegistryConnection: Sendable {
                     of: seconds, among: max(1, first.count - index), hold: hold ?? 0)
                 let call = request(route, fields(node), at: node, milliseconds: time, hold: hold)
                 let response = try NodeResponse(client.send(call), to: route, of: node)
-                if Failover<ServerAddress>.isFinal(code: response.code) {
+                if response.code.isFinal {
                     if !nodes.contains(node) { prefer(node) }
                     return response
                 }
                 refusal = response
             } catch {
                 if case .refused(let status, _) = error {
-                    if Self.tooLarge.contains(status) || hasFallback && status == 404 {
-                        throw error
-                    }
+                    if status.isTooLarge || hasFallback && status == .noRoute { throw error }
                     // A proxy without a node behind it may refuse too, so the next node is asked.
                     refusedByHTTP.append(error)
                 }
                 failures.append("\(node): \(error)")
             }
-            failover.withLock { $0.moveOn(from: node) }
+            moveOn(from: node)
         }
         if let refusal { return refusal }
         if let first = refusedByHTTP.first, refusedByHTTP.count == failures.count { throw first }
@@ -125,7 +121,7 @@ final class RegistryConnection: Sendable {
     {
         do throws(CommandFailure) {
             return try ask(route, seconds: seconds, hold: nil, hasFallback: true) { _ in fields }
-        } catch .refused(404, _) {
+        } catch .refused(.noRoute, _) {
             return nil
         }
     }
@@ -133,7 +129,7 @@ final class RegistryConnection: Sendable {
     /// The listed instances of the apps in `fields`, whatever their status.
     func listing(_ fields: NameValuePairs) throws(CommandFailure) -> API.Listing {
         let response = try ask(.fetchs, fields + [("status", "3"), ("format", "liveness")])
-        return response.code == -404
+        return response.code == .notFound
             ? API.Listing() : try response.decode(try response.checked().tree)
     }
 
@@ -180,7 +176,7 @@ final class RegistryConnection: Sendable {
 
     /// Also goes back to a given address as soon as one responds.
     private func learnNodes() {
-        let order = failover.withLock(\.order)
+        let order = candidates.first
         for node in order.filter(nodes.contains) + order.filter({ !nodes.contains($0) })
         where nodes.contains(node) || ofCluster([node]) == [node] {
             guard let (statement, body) = listNodes(at: node, sendsToken: true) else { continue }
@@ -196,11 +192,11 @@ final class RegistryConnection: Sendable {
         .done.compactMap { $0.1?.0.cluster }.first
     }
 
-    /// A learnt address may have passed to a stranger, who must get neither a write nor the token.
+    /// Asked before each request, because a command may not notice that a node has gone.
     private func ofCluster(_ addresses: [ServerAddress]) -> [ServerAddress] {
         sideBySide(addresses, threadsMax: addresses.count) { [self] node in
             guard let (statement, _) = listNodes(at: node, sendsToken: false) else { return false }
-            return learnt.withLock { $0.admits(statement) }
+            return learnt.withLock { $0.choice.admits(statement.cluster) }
         }.done.filter(\.1).map(\.0)
     }
 
@@ -243,7 +239,8 @@ final class RegistryConnection: Sendable {
             throw .inconclusive(
                 "\(address): \(String(decoding: reply.body.prefix(200), as: UTF8.self))")
         case .success(let reply) where reply.status == 401:
-            throw .refused(code: 401, message: "\(address) needs an operator's DISCOVERY_TOKEN")
+            throw .refused(
+                code: .unauthorized, message: "\(address) needs an operator's DISCOVERY_TOKEN")
         case .success(let reply) where reply.status == 422:
             throw .broken(String(decoding: reply.body, as: UTF8.self))
         case .success(let reply):

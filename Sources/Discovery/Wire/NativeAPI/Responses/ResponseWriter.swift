@@ -15,6 +15,18 @@ package enum ResponseWriter {
         append(data: API.Consumers(report, among: callers), to: &out)
     }
 
+    /// The first entry is the responding node's, to which its server adds what only it knows.
+    package static func append(
+        _ entries: [NodeEntry], isStoreFailing: Bool, cluster: ClusterIdentity?,
+        to out: inout [UInt8]
+    ) {
+        var nodes = entries.map(API.Node.init)
+        if !nodes.isEmpty {
+            (nodes[0].isStoreFailing, nodes[0].cluster) = (isStoreFailing, cluster)
+        }
+        append(data: nodes, to: &out)
+    }
+
     /// Writes the whole body. A node writes the instances of large outcomes piece by piece instead:
     /// see `parts`, `BalanceWriter` and `RegistryWriter`.
     package static func append(

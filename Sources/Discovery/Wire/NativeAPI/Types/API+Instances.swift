@@ -1,98 +1,6 @@
 package import DiscoveryCore
 
 extension API {
-    /// The name of an instance, as members of another object.
-    package struct Key: JSONRecord {
-        package var zone = ""
-        package var env = ""
-        package var appid = ""
-        package var hostname = ""
-
-        package init() {}
-
-        package mutating func map(_ member: inout JSONMembers) {
-            member("zone", &zone)
-            member("env", &env)
-            member("appid", &appid)
-            member("hostname", &hostname)
-        }
-
-        package var names: [String] { [env, appid, zone, hostname] }
-
-        package var fields: [(String, String)] {
-            Array(zip(["env", "appid", "zone", "hostname"], names))
-        }
-    }
-
-    /// `InstanceWriter` writes this form without a copy.
-    package struct Instance: JSONRecord {
-        package var region = ""
-        package var key = Key()
-        package var addrs: [String] = []
-        package var version = ""
-        package var metadata = JSONMap<String>.blank
-        package var status = 0
-        package var registered: WallTime?
-        package var upSince: WallTime?
-        package var renewed: WallTime?
-        package var dirty: Int64?
-        package var latest: Int64?
-
-        package init() {}
-
-        package mutating func map(_ member: inout JSONMembers) {
-            member("region", &region, .optional)
-            key.map(&member)
-            member("addrs", &addrs, .optional)
-            member("version", &version, .optional)
-            member("metadata", &metadata, .optional)
-            member("status", &status)
-            member("reg_timestamp", &registered, .sparse)
-            member("up_timestamp", &upSince, .sparse)
-            member("renew_timestamp", &renewed, .sparse)
-            member("dirty_timestamp", &dirty, .sparse)
-            member("latest_timestamp", &latest, .sparse)
-        }
-
-        package var isUp: Bool { status == InstanceStatus.up.rawValue }
-
-        /// The parameters of `register`.
-        package var fields: [(String, String)] {
-            let own = [("region", region), ("version", version), ("status", "\(status)")]
-            return key.fields + own + [("metadata", metadata.tree.json)]
-                + addrs.map { ("addrs", $0) }
-        }
-
-        /// Nil if the parts are too large for any node.
-        package var content: InstanceContent? {
-            InstanceContent(
-                region: Array(region.utf8), version: Array(version.utf8),
-                addrs: addrs.map { Array($0.utf8) },
-                metadata: metadata.entries.map {
-                    .init(key: Array($0.name.utf8), value: Array($0.value.utf8))
-                })
-        }
-    }
-
-    /// The data of `fetch` and `poll`.
-    package struct App: JSONRecord {
-        package var zones = JSONMap<[Instance]>.blank
-        /// In one of two shapes; see `JSONTree.schedule`.
-        package var scheduler = JSONTree.null
-        package var latest: Int64 = 0
-
-        package init() {}
-
-        package mutating func map(_ member: inout JSONMembers) {
-            // A node that is set up for brpc has a plain list under the usual name.
-            member(member.has("zone_instances") ? "zone_instances" : "instances", &zones)
-            member("scheduler", &scheduler, .sparse)
-            member("latest_timestamp", &latest, .sparse)
-        }
-
-        package var instances: [Instance] { zones.values.flatMap(\.self) }
-    }
-
     /// How many instances an app has, by status. Unlisted instances count as waiting.
     package struct AppCount: JSONRecord {
         package var appid = ""
@@ -154,12 +62,13 @@ extension API {
         }
 
         package var rows: [(instance: Instance, standing: NotServing)] {
-            let known = Dictionary(notServing.map { ([$0.appid, $0.zone, $0.hostname], $0) }) { $1 }
+            let named = notServing.map { ([$0.appid, $0.zone, $0.hostname].map(\.exact), $0) }
+            let known = Dictionary(named) { $1 }
             return apps.values.flatMap(\.instances).map { instance in
                 var usual = NotServing()
                 usual.state = (instance.isUp ? InstanceState.serving : .waiting).name
                 usual.causes = instance.isUp ? [] : [Cause.client.name]
-                return (instance, known[Array(instance.key.names.dropFirst())] ?? usual)
+                return (instance, known[instance.key.names.dropFirst().map(\.exact)] ?? usual)
             }
         }
     }
@@ -257,6 +166,7 @@ extension API {
 
 extension API.Key {
     init(_ key: InstanceKey) {
+        self.init()
         zone = String(text: key.packed[key.zone.range])
         env = String(text: key.packed[key.env.range])
         appid = String(text: key.packed[key.appid.range])
@@ -269,6 +179,7 @@ extension API.Instance {
     init(_ instance: Instance) { self.init(instance.key, instance.shown, instance.status) }
 
     fileprivate init(_ key: InstanceKey, _ content: InstanceContent, _ status: InstanceStatus) {
+        self.init()
         let parts = content.unpacked
         self.key = API.Key(key)
         self.status = Int(status.rawValue)
@@ -284,4 +195,14 @@ extension API.Edit {
         self.before = API.Instance(key, before.content, before.status)
         self.after = API.Instance(key, after.content, after.status)
     }
+}
+
+extension WallTime: JSONCodable {
+    package static var blank: Self { .epoch }
+    package init(json: JSONTree) throws(Rejection) { self.init(try Int64(json: json)) }
+    package var tree: JSONTree { .integer(nanoseconds) }
+}
+
+extension String {
+    init(text bytes: some Collection<UInt8>) { self.init(decoding: bytes, as: UTF8.self) }
 }

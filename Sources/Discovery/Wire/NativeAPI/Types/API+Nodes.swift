@@ -9,6 +9,8 @@ extension API {
         package var zone = ""
         package var isStoreFailing = false
         package var isRefusing = false
+        /// Only in the responding node's own item, and only with `all_zones`.
+        package var cluster: ClusterIdentity?
 
         package init() {}
 
@@ -18,6 +20,7 @@ extension API {
             member("zone", &zone)
             member("store_failing", &isStoreFailing, .sparse)
             member("refusing", &isRefusing, .sparse)
+            member("cluster", &cluster, .sparse)
         }
     }
 
@@ -136,7 +139,6 @@ extension API.Node {
         address = entry.address
         status = entry.status
         zone = entry.zone
-        isStoreFailing = entry.isStoreFailing
         isRefusing = entry.isRefusing
     }
 }

@@ -137,7 +137,7 @@ extension API {
 }
 
 extension API.AppName {
-    init(_ app: AppKey) {
+    package init(_ app: AppKey) {
         env = String(text: app.packed[app.env.range])
         appid = String(text: app.packed[app.appid.range])
     }

@@ -63,7 +63,7 @@ package enum PeerReplyReader {
         var records: [Record] = []
         var skipped = 0
         for instance in instances {
-            if let record = PeerJSON.HeldInstance(instance)?.record(at: now, limits) {
+            if let record = API.Instance(instance)?.record(at: now, limits) {
                 records.append(record)
             } else {
                 skipped += 1

@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
@@ -10,10 +11,12 @@ extension Agent {
             case client(RequestKind)
             case write, probe
             case refresh(ListKey)
+            /// The agent has acknowledged this heartbeat of an instance.
+            case lateHeartbeat(of: String)
         }
 
         let request: AgentRequest
-        let purpose: Purpose
+        var purpose: Purpose
         let began: Instant
         let hold: TimeSpan?
         /// The last one has the call.
@@ -34,7 +37,10 @@ extension Agent {
 
         /// A busy node must not refuse a heartbeat, and a late one undoes no write.
         var needsDeadline: Bool {
-            if case .client(.heartbeat) = purpose { false } else { request.isWrite }
+            switch purpose {
+            case .client(.heartbeat), .lateHeartbeat: false
+            default: request.isWrite
+            }
         }
     }
 
@@ -52,10 +58,20 @@ extension Agent {
         }
         var attempt = AgentStep.Attempt(node: call.node, timeout: request.timeout)
         if isRemembered(call) { attempt.stall = nodes.hangTime + 2 * Self.holdGrace }
+        if let due = writes[id], due.duty == .kept {
+            let age = max(.zero, step.now - due.acknowledged) / TimeSpan.millisecond
+            request.headers[NodeStatement.ageHeader] = "\(age)"
+        }
+        // Without another node to ask, a time-out would gain nothing.
+        if nodes.next(after: call.tried) == nil, !hasSubstitute(for: call, id) {
+            attempt.timeout = max(attempt.timeout, Route.poll.seconds * TimeSpan.second)
+        }
+        if request.isWrite {
+            attempt.timeout = max(attempt.timeout, nodes.hangTime + Self.holdGrace)
+        }
         if call.needsDeadline {
             call.deadline = nodes.clocks.milliseconds(of: call.node, at: step.now + nodes.hangTime)
             request.headers[NodeStatement.deadlineHeader] = call.deadline.map { "\($0)" }
-            attempt.timeout = max(attempt.timeout, nodes.hangTime + Self.holdGrace)
         }
         if !nodes.learnt.given.contains(call.node) {
             request.headers[NodeStatement.zoneHeader] = nodes.zone.map {
@@ -70,7 +86,8 @@ extension Agent {
         _ id: Int, _ call: Call, after failure: String, in step: inout AgentStep
     ) {
         let hasTime = !isRemembered(call) || step.now - call.began < nodes.hangTime
-        if hasTime, !nodes.areHanging, nodes.next(after: call.tried) != nil {
+        let isWorthWaiting = !nodes.areHanging || !hasSubstitute(for: call, id)
+        if hasTime, isWorthWaiting, nodes.next(after: call.tried) != nil {
             return send(id, call, in: &step)
         }
         if call.refusal?.source != .node { nodes.noteNoNodeResponded() }
@@ -84,12 +101,23 @@ extension Agent {
             step.respond(id, call.refusal ?? .unavailable(cause, for: call.request))
         case .write: failWrite(id, call.refusal, cause, in: &step)
         case .refresh: lists.noteRefreshFailed()
-        case .probe: break
+        case .probe, .lateHeartbeat: break
+        }
+    }
+
+    /// Whether the agent has something better to offer than a wait for nodes that hang.
+    private func hasSubstitute(for call: Call, _ id: Int) -> Bool {
+        switch call.purpose {
+        case .client(let kind): canStandIn(for: kind, call)
+        case .write: writes[id]?.write.mayBeKept == true
+        case .refresh, .probe: true
+        case .lateHeartbeat: false
         }
     }
 
     mutating func close(_ id: Int, in step: inout AgentStep) -> Call? {
         step.actions.append(.cancel(id))
+        if let call = calls[id] { keepOrder(after: id, call, at: step.now) }
         return calls.removeValue(forKey: id)
     }
 
@@ -100,7 +128,7 @@ extension Agent {
             // A slow node may still respond, so the last address keeps a write that holds up no
             // other client.
             let isInWay =
-                nodes.areHanging
+                nodes.areHanging && due.write.mayBeKept
                 || writes.related(to: due, in: nodes.home).contains { $0.duty == .awaited }
             calls[id]?.dueAt = step.now + Self.holdGrace
             let hasOther =
@@ -129,15 +157,23 @@ extension Agent {
         call.deadline ?? .min > nodes.clocks.milliseconds(of: call.node, at: now)
     }
 
-    /// Takes the calls away from nodes that hang.
+    /// Takes the calls away from nodes that hang, if another node or the agent can do better.
     mutating func leave(_ hanging: Set<ServerAddress>, in step: inout AgentStep) {
         for id in calls.filter({ hanging.contains($0.value.node) }).keys.sorted() {
-            guard let call = calls[id] else { continue }
-            if case .probe = call.purpose { continue }
-            if mayStillArrive(call, at: step.now) { continue }
-            if !nodes.isOutage, nodes.next(after: call.tried) == nil { continue }
-            _ = close(id, in: &step)
-            nodes.isOutage ? giveUp(id, call, nodes.cause, in: &step) : send(id, call, in: &step)
+            guard let call = calls[id], !mayStillArrive(call, at: step.now) else { continue }
+            switch (call.purpose, nodes.isOutage) {
+            case (.probe, _): break
+            case (_, false) where nodes.next(after: call.tried) != nil:
+                _ = close(id, in: &step)
+                send(id, call, in: &step)
+            case (.client(.heartbeat(let instance)), true) where call.refusal?.source != .node:
+                step.respond(id, call.request.api.acknowledgement(of: call.request))
+                calls[id]?.purpose = .lateHeartbeat(of: instance)
+            case (_, true) where hasSubstitute(for: call, id):
+                _ = close(id, in: &step)
+                giveUp(id, call, nodes.cause, in: &step)
+            default: break
+            }
         }
     }
 }

@@ -24,6 +24,7 @@ extension Agent {
     /// the heartbeat would renew the record of a predecessor, perhaps with another port.
     mutating func takeHeartbeat(of instance: String, in step: inout AgentStep) -> Bool {
         leases[instance]?.lastSign = step.now
+        leases[instance]?.port = (false, false)
         let last = writes.all.last { $0.write.service == instance && $0.home.admits(nodes.home) }
         guard let last, last.write.needsLife, last.duty != .awaited else { return false }
         writes[last.id] = last.renewed(in: &step)
@@ -31,8 +32,35 @@ extension Agent {
         return true
     }
 
+    /// Whether a heartbeat of the instance may reach a node; see `takeHeartbeat`.
+    func isRegistered(_ instance: String) -> Bool {
+        !writes.all.contains { $0.write.service == instance && $0.duty == .kept }
+    }
+
+    mutating func notePortClaim(by claimant: DueWrite) {
+        for due in writes.all where claimant.claimsPort(of: due) {
+            writes[due.id]?.port.isClaimed = true
+        }
+        for (instance, due) in leases where claimant.claimsPort(of: due) {
+            leases[instance]?.port.isClaimed = true
+        }
+    }
+
+    /// Takes the result of `AgentStep.Action.probePort`.
+    mutating func notePort(of probed: DueWrite, isOpen: Bool, in step: inout AgentStep) {
+        if isOpen {
+            if writes[probed.id]?.hasLostPort == false { noteLife(of: probed.id, in: &step) }
+        } else {
+            writes[probed.id]?.port.wasClosed = true
+            guard let instance = probed.write.service, leases[instance]?.id == probed.id else {
+                return
+            }
+            leases[instance]?.port.wasClosed = true
+        }
+    }
+
     /// `id`: that of a kept registration.
-    mutating func noteLife(of id: Int, in step: inout AgentStep) {
+    private mutating func noteLife(of id: Int, in step: inout AgentStep) {
         guard !nodes.isOutage, var due = writes[id], !due.isAlive else { return }
         due.isAlive = true
         if due.complaint.isEmpty { due.retryAt = step.now }
@@ -77,8 +105,14 @@ extension Agent {
         }
     }
 
-    /// To be called once a second.
-    mutating func sweepLeases(at now: Instant) {
+    /// To be called once a second. In an outage, ports are probed only to learn which have closed.
+    mutating func sweepLeases(in step: inout AgentStep) {
+        let now = step.now
         leases = leases.filter { now - $0.value.lastSign <= $0.value.write.lease ?? .zero }
+        guard nodes.isOutage else { return }
+        for due in writes.all.filter(\.waitsForLife) + leases.values.sorted(by: { $0.id < $1.id })
+        where !due.port.wasClosed {
+            step.actions.append(.probePort(of: due))
+        }
     }
 }

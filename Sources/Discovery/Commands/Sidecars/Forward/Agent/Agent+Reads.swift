@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryWire
 
 /// What a client gets in the place of a node's response. No client goes back to an older list than
 /// it has, and a list that the agent has never seen is an error.
@@ -48,6 +49,18 @@ extension Agent {
         return response != nil
     }
 
+    /// Whether `standIn` would respond or hold the request, if no node refuses it. A list that has
+    /// not been cut yet counts as none, which costs the client only a wait.
+    func canStandIn(for kind: RequestKind, _ call: Call) -> Bool {
+        switch kind {
+        case .heartbeat, .delta: true
+        case .list(let read) where lists.age(of: read.key, at: call.began) >= read.ageLimit: false
+        case .list: call.hold != nil || hasNews(for: kind) || call.request.route == .nodes
+        case .poll(let poll): !poll.isJoined || poll.isKnown(to: lists)
+        case .write, .update, .other: false
+        }
+    }
+
     func hasNews(for kind: RequestKind) -> Bool {
         switch kind {
         case .poll(let poll): return poll.hasNews(in: lists)
@@ -69,7 +82,7 @@ extension Agent {
     private mutating func responseAtDeadline(
         to request: AgentRequest, _ kind: RequestKind, at now: Instant
     ) -> AgentResponse? {
-        guard case .list(let read) = kind, request.route == nil else { return .native(-304) }
+        guard case .list(let read) = kind, request.route == nil else { return .native(.unchanged) }
         guard let list = lists[read.key], list.version == read.known || list.response.isNotFound
         else { return nil }
         return lists.serve(read.key, to: request, at: now)

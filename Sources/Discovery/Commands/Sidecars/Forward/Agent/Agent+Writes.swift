@@ -1,23 +1,30 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryWire
 
 /// A write is delivered once. Repeating it later would undo what an operator has done since.
 extension Agent {
     private static let retryPause = TimeSpan.second
-    /// By then the lease has run out, and the name may have moved to another machine.
+    /// By then the name may have moved to another machine, which only the age would tell a node.
     private static let leaseWriteLifetime = TimeSpan.hour
     /// The longest TTL.
     private static let reportLifetime = TimeSpan.day
 
     /// Takes back a write that was kept before a restart. Returns false if the request is none.
-    /// `home`: nil in a file of release 1.6.
-    mutating func restore(_ request: AgentRequest, id: Int, home: ClusterHome?, lastSign: Instant)
-        -> Bool
-    {
+    /// `home`: nil in a file of release 1.6. `acknowledged`: nil in a file before release 2.1.
+    mutating func restore(
+        _ request: AgentRequest, id: Int, home: ClusterHome?, lastSign: Instant,
+        acknowledged: Instant? = nil
+    ) -> Bool {
         guard case .write(let write) = request.kind else { return false }
-        writes[id] = DueWrite(
+        var due = DueWrite(
             id: id, request: request, write: write, home: home ?? nodes.home, lastSign: lastSign,
-            duty: .kept, isSaved: true)
+            acknowledged: write.kind == .report ? lastSign : acknowledged ?? lastSign, duty: .kept,
+            isSaved: true)
+        // Nobody has watched the port meanwhile.
+        due.port.wasClosed = true
+        notePortClaim(by: due)
+        writes[id] = due
         lastID = max(lastID, id)
         return true
     }
@@ -32,25 +39,51 @@ extension Agent {
             // So it also replaces the reports, which name no service.
             due.write.checks = writes.related(to: due, in: nodes.home).flatMap(\.write.checks)
         }
+        notePortClaim(by: due)
         writes[id] = due
         deliverWrites(in: &step)
     }
 
     mutating func deliverWrites(in step: inout AgentStep) {
         let home = nodes.home
+        if nodes.ignoreAge || writes.all.count > DueWrites.countMax / 2 { dropOld(in: &step) }
         while let stuck = writes.firstStuck(nodesHang: nodes.areHanging, in: home) {
             let cause = nodes.isOutage ? nodes.cause : "an earlier write still waits for a node"
             keep(stuck, orElse: .unavailable(cause, for: stuck.request), in: &step)
         }
         for due in writes.ready(at: step.now, includingKept: nodes.upSince != nil, in: home) {
             writes[due.id]?.isUnderWay = true
-            let (api, replaced) = (due.request.api, replaced(by: due))
-            let heartbeat = due.duty == .repeatedIfLost ? api.heartbeat(for: due.request) : nil
-            let request = api.delivery(
-                of: due.request, age: due.duty == .kept ? step.now - due.lastSign : .zero,
-                replacesDeregistration: due.write.kind == .registration
-                    && replaced.contains { $0.write.kind == .deregistration })
-            send(due.id, Call(heartbeat ?? request, .write, at: step.now), in: &step)
+            let api = due.request.api
+            var request = due.request
+            if due.duty == .repeatedIfLost {
+                request = api.heartbeat(for: request) ?? request
+            } else if due.write.kind == .registration,
+                replaced(by: due).contains(where: { $0.write.kind == .deregistration })
+            {
+                request = api.replacingDeregistration(request)
+            }
+            send(due.id, Call(request, .write, at: step.now), in: &step)
+        }
+    }
+
+    /// Drops the writes with a lease that have had no sign of life for an hour.
+    private mutating func dropOld(in step: inout AgentStep) {
+        for due in writes.all where due.duty != .awaited && !due.isUnderWay {
+            guard let lease = due.write.lease,
+                step.now - due.lastSign > max(lease, Self.leaseWriteLifetime)
+            else { continue }
+            remove(due, in: &step)
+            step.log("\(due.write.title) is dropped, because no node has taken it for an hour")
+        }
+    }
+
+    /// To be called when a write's call has ended. A node dates a write by its arrival, so the time
+    /// on the way makes it look later. The service's other writes must not look earlier for that.
+    mutating func keepOrder(after id: Int, _ call: Call, at now: Instant) {
+        guard case .write = call.purpose, let due = writes[id] else { return }
+        let latest = min(due.acknowledged, call.began) + (now - call.began) + .millisecond
+        for other in writes.related(to: due, in: nodes.home) where other.write.kind != .report {
+            writes[other.id]?.acknowledged = max(other.acknowledged, latest)
         }
     }
 
@@ -62,12 +95,13 @@ extension Agent {
         let isCertain =
             response.isSuccess || due.complaint == response.summary
             || response.source == .node && due.write.isOfService
-        let isFinal = response.status != 429 && Failover<Int>.isFinal(code: response.code ?? 0)
+        let isFinal = response.status != 429 && response.isFinal
         if due.duty != .awaited, !isFinal || !isCertain {
             return postpone(due, after: response, in: &step)
         }
         if due.duty == .repeatedIfLost, response.isNotFound {
-            (due.duty, due.isUnderWay) = (.kept, false)
+            // The client would have registered again after its last heartbeat, and no later.
+            (due.duty, due.isUnderWay, due.acknowledged) = (.kept, false, due.lastSign)
             return writes[id] = due
         }
         remove(due, in: &step)
@@ -109,14 +143,16 @@ extension Agent {
             (writes[due.id], writes[last.id]) = (nil, last.renewed(in: &step))
             return step.respond(due.id, acknowledgement)
         }
+        var due = due
+        due.acknowledged = step.now
         let hasRoom = writes.hasRoom(for: due)
         let problem = hasRoom ? step.save(due) : "too many writes are kept"
         if let problem, due.write.needsFolder || !hasRoom {
             step.log("\(due.write.title) is refused, because it cannot be kept: \(problem)")
             return refuse(due, with: .unavailable(problem, for: due.request), in: &step)
         }
-        writes[due.id]?.duty = .kept
-        writes[due.id]?.isSaved = problem == nil
+        (due.duty, due.isSaved) = (.kept, problem == nil)
+        writes[due.id] = due
         for old in replaced where due.erases(old) { remove(old, in: &step) }
         step.respond(due.id, acknowledgement)
     }
@@ -158,12 +194,8 @@ extension Agent {
     /// To be called once a second.
     mutating func sweepWrites(in step: inout AgentStep) {
         for due in writes.all where due.duty != .awaited && !due.isUnderWay {
-            let (idle, title) = (step.now - due.lastSign, due.write.title)
-            if due.write.kind == .report, idle > Self.reportLifetime {
+            if due.write.kind == .report, step.now - due.lastSign > Self.reportLifetime {
                 remove(due, in: &step)
-            } else if let lease = due.write.lease, idle > max(lease, Self.leaseWriteLifetime) {
-                remove(due, in: &step)
-                step.log("\(title) is dropped, because no node has taken it for an hour")
             } else if nodes.upSince != nil, !due.home.admits(nodes.home) {
                 complain(of: due, "it was meant for another cluster", in: &step)
             }
@@ -175,7 +207,8 @@ extension DueWrite {
     /// After a heartbeat, or an equal report.
     func renewed(in step: inout AgentStep) -> DueWrite {
         var due = self
-        due.lastSign = step.now
+        (due.lastSign, due.port) = (step.now, (false, false))
+        if write.kind == .report { due.acknowledged = step.now }
         if isSaved { step.actions.append(.touch(write: id)) }
         return due
     }

@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
@@ -42,17 +43,33 @@ struct Agent {
             return id
         case .heartbeat(let instance) where takeHeartbeat(of: instance, in: &step):
             step.respond(id, request.api.acknowledgement(of: request))
+            sendLate(request, of: instance, in: &step)
             return id
         case .update(let instances): forget(leasesOf: instances, in: &step)
         default: break
         }
         let call = Call(request, .client(kind), at: step.now)
-        // What the agent cannot do itself still gets its chance, until the round ends.
-        if !(nodes.areHanging && standIn(id, call, kind, in: &step)) { send(id, call, in: &step) }
+        if !(nodes.areHanging && standIn(id, call, kind, in: &step)) {
+            send(id, call, in: &step)
+        } else if case .heartbeat(let instance) = kind {
+            sendLate(request, of: instance, in: &step)
+        }
         return id
     }
 
-    /// A write stays due.
+    /// Sends a heartbeat that the agent has acknowledged, because the nodes may only be slow. A
+    /// late heartbeat undoes no write.
+    private mutating func sendLate(
+        _ heartbeat: AgentRequest, of instance: String, in step: inout AgentStep
+    ) {
+        let isUnderWay = calls.values.contains {
+            if case .lateHeartbeat(instance) = $0.purpose { true } else { false }
+        }
+        guard !isUnderWay, isRegistered(instance) else { return }
+        send(newID(), Call(heartbeat, .lateHeartbeat(of: instance), at: step.now), in: &step)
+    }
+
+    /// The client's write is still delivered, as it would be by a node.
     mutating func noteClientLeft(_ id: Int, in step: inout AgentStep) {
         held[id] = nil
         guard let call = calls[id], case .client = call.purpose else { return }
@@ -67,6 +84,7 @@ struct Agent {
     mutating func receive(_ response: AgentResponse, to id: Int, in step: inout AgentStep) {
         guard var call = calls.removeValue(forKey: id) else { return }
         defer { advance(in: &step) }
+        keepOrder(after: id, call, at: step.now)
         var response = response
         if call.request.route != nil {
             response.restoreNativeForm()
@@ -79,7 +97,7 @@ struct Agent {
         case .probablyNode: nodes.isSuspected = true
         case .stranger: nodes.noteFailure(of: call.node)
         }
-        if response.isUnable || !Failover<Int>.isFinal(code: response.code ?? 0) {
+        if response.isUnable || !response.isFinal {
             nodes.failover.moveOn(from: call.node)
         }
         guard isFinal(response, to: id, call) else {
@@ -103,7 +121,7 @@ struct Agent {
         case .write: finishWrite(id, response, in: &step)
         case .refresh(let key):
             lists.takeRefresh(response, of: key, call.request, began: call.began, at: step.now)
-        case .probe: break
+        case .probe, .lateHeartbeat: break
         }
     }
 
@@ -136,6 +154,7 @@ struct Agent {
         if case .probe = call.purpose {
             nodes.noteProbe(of: call.node, problem: cause, after: step.now - call.began)
         } else {
+            keepOrder(after: id, call, at: step.now)
             nodes.noteFailure(of: call.node)
             sendToNext(id, call, after: cause, in: &step)
         }
@@ -154,7 +173,7 @@ struct Agent {
             nextSweep = step.now + TimeSpan.second
             lists.sweep(at: step.now)
             sweepWrites(in: &step)
-            sweepLeases(at: step.now)
+            sweepLeases(in: &step)
         }
         awaitLife(in: &step)
         advance(in: &step)

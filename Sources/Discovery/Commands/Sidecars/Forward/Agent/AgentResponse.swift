@@ -1,6 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
 internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// A response as it goes to a client.
 struct AgentResponse: Sendable {
@@ -23,7 +24,7 @@ struct AgentResponse: Sendable {
     var isPacked = false
     var statement: NodeStatement?
     /// The outcome in the native API.
-    var code: Int?
+    var code: ResultCode?
     var source = Source.stranger
 
     /// Empty if the gzip is broken.
@@ -32,10 +33,12 @@ struct AgentResponse: Sendable {
     }
 
     /// Whether another node, or a later attempt, may succeed.
-    var isUnable: Bool { status >= 502 || code == -500 || code == -503 }
-    var isDenied: Bool { status == 401 || status == 403 || code == -403 }
-    var isNotFound: Bool { status == 404 || code == -404 }
-    var isSuccess: Bool { status / 100 == 2 && code ?? 0 == 0 }
+    var isUnable: Bool { status >= 502 || code == .notReady || code == .unavailable }
+    /// Whether every node would respond in the same way.
+    var isFinal: Bool { code?.isFinal != false }
+    var isDenied: Bool { status == 401 || status == 403 || code == .forbidden }
+    var isNotFound: Bool { status == 404 || code == .notFound }
+    var isSuccess: Bool { status / 100 == 2 && code ?? .success == .success }
 
     /// For the log, which is no place for a proxy's page.
     var summary: String {
@@ -55,7 +58,7 @@ struct AgentResponse: Sendable {
             return Self(
                 status: 503, headers: ["Content-Type": "text/plain"], body: SharedBody(cause))
         }
-        var response = native(-503, cause)
+        var response = native(.unavailable, cause)
         if request.route == nil { response.status = 503 }
         return response
     }

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryShared
 
 /// A write, from its arrival until a node gives a final response.
 struct DueWrite {
@@ -19,17 +20,30 @@ struct DueWrite {
     var home: ClusterHome
     /// The arrival, or the last heartbeat or equal report since.
     var lastSign: Instant
+    /// When the client was told that the write has succeeded. To a node, the write is that old.
+    var acknowledged = Instant.max
     var duty = Duty.awaited
     var isSaved = false
     var isUnderWay = false
     /// Whether the provider has shown life since a node has returned.
     var isAlive = false
+    /// Since the last sign: whether the provider's port has been found closed, and whether the
+    /// registration of another service has named that port.
+    var port = (wasClosed: false, isClaimed: false)
     /// When the write, or the probe of its port, may be tried again.
     var retryAt = Instant.longAgo
     /// The last refusal that was logged.
     var complaint = ""
 
     var waitsForLife: Bool { duty != .awaited && write.needsLife && !isAlive }
+
+    /// If so, an open port shows no life of this provider.
+    var hasLostPort: Bool { port.wasClosed && port.isClaimed }
+
+    func claimsPort(of other: DueWrite) -> Bool {
+        write.place != nil && write.place?.port == other.write.place?.port
+            && request.client == other.request.client && write.service != other.write.service
+    }
 
     var byteCount: Int {
         request.headers.fields.reduce(request.body.count + request.target.utf8.count) {
@@ -106,7 +120,7 @@ struct DueWrites {
         all.first { due in
             guard due.duty == .awaited, !due.isUnderWay else { return false }
             let blockers = due.blockers(among: related(to: due, in: home))
-            return nodesHang || blockers.contains { $0.duty != .awaited }
+            return nodesHang && due.write.mayBeKept || blockers.contains { $0.duty != .awaited }
         }
     }
 

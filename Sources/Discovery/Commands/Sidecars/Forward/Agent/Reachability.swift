@@ -1,3 +1,4 @@
+internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryShared
 internal import DiscoveryWire
@@ -36,7 +37,7 @@ struct Reachability {
     }
 
     /// A probe outlasts its round, so that slow nodes show.
-    static let probeTimeout = 5 * TimeSpan.second
+    static let probeTimeout = 10 * TimeSpan.second
     /// With the second until a request is overdue, a program starts within 3 s.
     private static let usualLimit = 1_500 * TimeSpan.millisecond
     private static let interval = TimeSpan.second
@@ -52,6 +53,8 @@ struct Reachability {
     var isSuspected = true
     /// The addresses whose last sign of a node had no statement.
     private(set) var bilibiliNodes: Set<ServerAddress> = []
+    /// The addresses whose last response has not stated `honoursAge`.
+    private var ageless: Set<ServerAddress> = []
     private let servers: [String]
     private var state = State.unknown
     private var failure = ""
@@ -64,12 +67,15 @@ struct Reachability {
         servers = learnt.given.map { "\($0)" }
     }
 
-    var home: ClusterHome { ClusterHome(cluster: learnt.cluster, servers: servers) }
+    var home: ClusterHome { ClusterHome(cluster: learnt.choice.cluster, servers: servers) }
     var upSince: Instant? { if case .up(let since) = state { since } else { nil } }
     var outageBegan: Instant? { if case .outage(let since, _) = state { since } else { nil } }
     var areHanging: Bool { if case .outage(_, let hangs) = state { hangs } else { false } }
     var isOutage: Bool { outageBegan != nil }
     var cause: String { "no node of the registry responds: \(failure)" }
+
+    /// Whether a node that is in use would take a kept write for a new one.
+    var ignoreAge: Bool { upSince != nil && failover.order.contains(where: ageless.contains) }
 
     /// No call that hangs is given up sooner.
     var hangTime: TimeSpan { Agent.patience + limit }
@@ -83,7 +89,8 @@ struct Reachability {
     {
         let isGiven = learnt.given.contains(node)
         if let statement = response.statement {
-            return !statement.isWaiting && (isGiven || learnt.admits(statement)) ? .node : .stranger
+            return !statement.isWaiting && (isGiven || learnt.choice.admits(statement.cluster))
+                ? .node : .stranger
         }
         if isGiven, response.code != nil { return .node }
         // In an outage, the probes have just shown that a success is a proxy's own page.
@@ -105,7 +112,7 @@ struct Reachability {
         if isRoutine, usesGiven { return [failover.order[0]] }
         let all =
             failover.order
-            + (usesGiven ? [] : learnt.addresses.filter { !failover.order.contains($0) })
+            + (usesGiven ? [] : learnt.choice.learnt.filter { !failover.order.contains($0) })
         round = Round(began: now, hanging: Set(all))
         failure = isOutage ? failure : "no response within \(limit / TimeSpan.millisecond) ms"
         return all
@@ -169,8 +176,13 @@ struct Reachability {
         } else if !bilibiliNodes.isEmpty {
             bilibiliNodes.remove(node)
         }
+        if statement?.honoursAge != true {
+            ageless.insert(node)
+        } else if !ageless.isEmpty {
+            ageless.remove(node)
+        }
         if let statement {
-            learnt.cluster = statement.cluster
+            learnt.choice.cluster = statement.cluster
             clocks.note(statement.clock, of: node, at: now)
         }
         // A learnt node gets its turn when a round has ended without a given address.

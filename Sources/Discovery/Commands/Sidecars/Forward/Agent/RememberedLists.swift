@@ -117,9 +117,9 @@ struct RememberedLists {
             guard isOutdated, response.source != .stranger else { return }
             return (kind.keys + kind.keys.map(\.forEverybody)).forEach { remove($0) }
         }
-        guard hasLists || response.code == -304 else { return }
+        guard hasLists || response.code == .unchanged else { return }
         switch kind {
-        case .list(let read) where response.code == -304:
+        case .list(let read) where response.code == .unchanged:
             _ = enter(read.key, statement, asked: asked, at: now)
         case .list(let read):
             let version = statement.lists.first?.version ?? 0
@@ -231,7 +231,7 @@ struct RememberedLists {
         // A client's response may have overtaken the refresh.
         guard let entry = entries[key], entry.list?.confirmed ?? began <= began else { return }
         var kind = request.api.kind(of: request)
-        if response.statement != nil, response.code == -304 { return confirm(key, at: now) }
+        if response.statement != nil, response.code == .unchanged { return confirm(key, at: now) }
         if case .poll(var poll) = kind, let read = poll.apps[0].key {
             // The list is not in the client's dialect, and only shows that there is a change.
             if response.isSuccess, read.forEverybody != key.forEverybody {

@@ -15,8 +15,8 @@ struct ServiceWrite {
     var checks: [String]
     /// Nil in Consul's API.
     let lease: TimeSpan?
-    /// The URLs in a registration with a lease.
-    var addresses: [[UInt8]] = []
+    /// The first host and port that a registration names.
+    var place: ServerAddress?
     /// False for a write that keeps its place among those of its service, but is never
     /// acknowledged.
     var mayBeKept = true
@@ -54,11 +54,15 @@ struct ServiceWrite {
         service != nil && service == other.service
     }
 
+    static func place(among addresses: [[UInt8]]) -> ServerAddress? {
+        addresses.lazy.compactMap { ServerAddress(address: String(decoding: $0, as: UTF8.self)) }
+            .first
+    }
+
     /// Where the provider accepts connections. It is always on the client's machine, whatever the
     /// registration says. `client`: nil for this machine, which has the addresses `own`.
     func port(of client: String?, own: [String]) -> ServerAddress? {
-        let places = addresses.lazy.map { String(decoding: $0, as: UTF8.self) }
-        guard let place = places.compactMap(ServerAddress.init(address:)).first else { return nil }
+        guard let place else { return nil }
         let isOwn = IPAddress(place.host)?.isLoopback == true || own.contains(place.host)
         return ServerAddress(host: client ?? (isOwn ? place.host : "127.0.0.1"), port: place.port)
     }

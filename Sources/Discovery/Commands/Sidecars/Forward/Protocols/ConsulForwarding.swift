@@ -109,24 +109,19 @@ struct ConsulForwarding: ForwardedProtocol {
         case ("service", "register", nil), ("check", "register", nil):
             let isOfCheck = names[2] == "check"
             return ConsulSubject(request.body.span, isOfCheck: isOfCheck).map { subject in
-                ServiceWrite(
+                var write = ServiceWrite(
                     isOfCheck ? .check : .registration,
                     of: subject.service.map { qualified($0, in: subject.namespace) },
                     checks: subject.checks.map { qualified($0, in: subject.namespace) })
+                write.place = ServiceWrite.place(among: subject.addresses)
+                return write
             }
         default: return nil
         }
     }
 
-    /// Only the node knows a check's TTL. A successor must not inherit the old checks.
-    func delivery(of request: AgentRequest, age: TimeSpan, replacesDeregistration: Bool)
-        -> AgentRequest
-    {
-        var request = request
-        if replacesDeregistration { request = request.setting("replace-existing-checks", to: "1") }
-        if age > .zero {
-            request.headers[NodeStatement.ageHeader] = "\(age / TimeSpan.millisecond)"
-        }
-        return request
+    /// A successor must not inherit the old checks.
+    func replacingDeregistration(_ registration: AgentRequest) -> AgentRequest {
+        registration.setting("replace-existing-checks", to: "1")
     }
 }

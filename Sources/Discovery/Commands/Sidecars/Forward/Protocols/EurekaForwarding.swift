@@ -37,7 +37,7 @@ struct EurekaForwarding: ForwardedProtocol {
         case (.post, "apps", 2):
             guard let subject = subject(of: request) else { return .other }
             var write = ServiceWrite(.registration, of: instance(subject.id), lease: subject.lease)
-            write.addresses = subject.addresses
+            write.place = ServiceWrite.place(among: subject.addresses)
             return .write(write)
         default: return .other
         }

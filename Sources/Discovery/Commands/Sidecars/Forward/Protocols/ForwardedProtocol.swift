@@ -12,9 +12,8 @@ protocol ForwardedProtocol: Sendable {
 
     /// For a heartbeat or a write.
     func acknowledgement(of request: AgentRequest) -> AgentResponse
-    /// A write as it goes to a node after the agent has kept it for `age`.
-    func delivery(of request: AgentRequest, age: TimeSpan, replacesDeregistration: Bool)
-        -> AgentRequest
+    /// A registration that also stands for the deregistration before it.
+    func replacingDeregistration(_ registration: AgentRequest) -> AgentRequest
     /// The heartbeat of a registration with a lease.
     func heartbeat(for registration: AgentRequest) -> AgentRequest?
 
@@ -32,12 +31,7 @@ extension ForwardedProtocol {
     func acknowledgement(of request: AgentRequest) -> AgentResponse { AgentResponse() }
     func heartbeat(for registration: AgentRequest) -> AgentRequest? { nil }
     func show(_ age: TimeSpan, in response: inout AgentResponse) {}
-
-    func delivery(of request: AgentRequest, age: TimeSpan, replacesDeregistration: Bool)
-        -> AgentRequest
-    {
-        request
-    }
+    func replacingDeregistration(_ registration: AgentRequest) -> AgentRequest { registration }
 
     func refresh(_ request: AgentRequest, after version: Int64, isOutdated: Bool) -> AgentRequest {
         request

@@ -56,7 +56,7 @@ struct NativeForwarding: ForwardedProtocol {
             var write = ServiceWrite(
                 .registration, of: name(registration.key.packed),
                 lease: declared.leaseLength ?? usualLease)
-            write.addresses = registration.content.unpacked.addrs
+            write.place = ServiceWrite.place(among: registration.content.unpacked.addrs)
             write.mayBeKept = declared.lifetime != .permanent
             return .write(write)
         default: return .other
@@ -114,7 +114,7 @@ struct NativeForwarding: ForwardedProtocol {
         return request
     }
 
-    func acknowledgement(of request: AgentRequest) -> AgentResponse { .native(0) }
+    func acknowledgement(of request: AgentRequest) -> AgentResponse { .native(.success) }
 
     /// A node skips the parameters that a heartbeat does not need.
     func heartbeat(for registration: AgentRequest) -> AgentRequest? {
@@ -139,7 +139,9 @@ struct NativeForwarding: ForwardedProtocol {
 
 extension AgentResponse {
     /// `data`: the parts of a JSON value.
-    static func native(_ code: Int, _ message: String? = nil, data: [SharedBody] = []) -> Self {
+    static func native(_ code: ResultCode, _ message: String? = nil, data: [SharedBody] = [])
+        -> Self
+    {
         let message = JSONTree.text(message ?? "\(code)").json
         let start = #"{"code":\#(code),"message":\#(message),"ttl":1"#
         let parts = [SharedBody(start + (data.isEmpty ? "" : #","data":"#))] + data
@@ -157,7 +159,7 @@ extension AgentResponse {
     mutating func restoreNativeForm() {
         guard let statement, status != 200 else { return }
         if status == 304 {
-            self = .native(-304)
+            self = .native(.unchanged)
             self.statement = statement
         } else if headers["Content-Type"] == Self.json {
             status = 200
@@ -165,9 +167,11 @@ extension AgentResponse {
     }
 
     /// The code of the envelope; nil if there is none. Nodes leave the header out only for -400.
-    var nativeCode: Int? {
+    var nativeCode: ResultCode? {
         guard status == 200 else { return nil }
-        if let code = headers["Kratos-Status-Code"] { return Int(code) }
-        return JSONOutline(plainBytes, depth: 1)["code"]?.tree.integerIfAny.map { Int($0) }
+        if let code = headers["Kratos-Status-Code"] { return Int(code).map(ResultCode.init) }
+        return JSONOutline(plainBytes, depth: 1)["code"]?.tree.integerIfAny.map {
+            ResultCode(Int($0))
+        }
     }
 }

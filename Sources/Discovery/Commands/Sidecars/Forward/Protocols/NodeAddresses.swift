@@ -36,14 +36,16 @@ enum NodeAddresses {
         let node = JSONTree.record([
             "addr": .text(request.host), "status": .integer(0), "zone": .text(madeUpZone),
         ])
-        var response = AgentResponse.native(0, data: [SharedBody(JSONTree.list([node]).json)])
+        var response = AgentResponse.native(
+            .success, data: [SharedBody(JSONTree.list([node]).json)])
         response.show(age: .zero)
         return response
     }
 
     /// Only the bytes about the nodes are parsed, because other apps can be large.
     static func replace(in response: inout AgentResponse, for request: AgentRequest) {
-        guard response.code == 0, let route = request.route, hasNodes(response, to: request) else {
+        guard response.code == .success, let route = request.route, hasNodes(response, to: request)
+        else {
             return
         }
         var bytes = response.plainBytes

@@ -101,7 +101,7 @@ struct Poll {
             oldest = min(oldest, list?.confirmed ?? now)
         }
         var response = AgentResponse.native(
-            0, data: isSingle ? [parts[1]] : parts + [SharedBody("}")])
+            .success, data: isSingle ? [parts[1]] : parts + [SharedBody("}")])
         response.show(age: now - oldest)
         return response
     }

@@ -1,17 +1,16 @@
-internal import DiscoveryProtocolKit
-internal import DiscoveryShared
+internal import DiscoveryWire
 
 /// Builds the text exposition format of Prometheus, version 0.0.4.
 ///
 /// A family gets its HELP and TYPE lines once, however often it is added to. Families are written
 /// in the order of their names and samples in the order of their labels, so equal states give
 /// equal bytes.
-struct PrometheusText {
+package struct PrometheusText {
     /// The content type of `/metrics`.
-    static let contentType = "text/plain; version=0.0.4; charset=utf-8"
+    package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
     /// Label names with their values, in the order in which they are written.
-    typealias Labels = KeyValuePairs<String, String>
+    package typealias Labels = KeyValuePairs<String, String>
 
     private enum Kind: String {
         case counter, gauge, histogram
@@ -21,30 +20,34 @@ struct PrometheusText {
         var kind: Kind
         var help: String
         /// Lines by the labels that they begin with.
-        var samples: [(labels: String, lines: String)] = []
+        var samples: [(labels: ExactName, lines: String)] = []
     }
 
     private var families: [String: Family] = [:]
 
+    package init() {}
+
     /// Adds a value that only ever grows. By convention its name ends in `_total`.
-    mutating func counter(_ name: String, help: String, labels: Labels = [:], _ value: UInt64) {
+    package mutating func counter(
+        _ name: String, help: String, labels: Labels = [:], _ value: UInt64
+    ) {
         let labels = Self.text(labels)
         add(name, .counter, help, labels, "\(name)\(Self.braces(labels)) \(value)\n")
     }
 
     /// Adds a time that only ever grows. By convention its name ends in `_seconds_total`.
-    mutating func counter(_ name: String, help: String, nanoseconds: UInt64) {
+    package mutating func counter(_ name: String, help: String, nanoseconds: UInt64) {
         add(name, .counter, help, "", "\(name) \(Self.seconds(nanoseconds))\n")
     }
 
     /// Adds a value that goes up and down.
-    mutating func gauge(_ name: String, help: String, labels: Labels = [:], _ value: Int) {
+    package mutating func gauge(_ name: String, help: String, labels: Labels = [:], _ value: Int) {
         let labels = Self.text(labels)
         add(name, .gauge, help, labels, "\(name)\(Self.braces(labels)) \(value)\n")
     }
 
     /// Adds latencies, in seconds. By convention the name ends in `_seconds`.
-    mutating func histogram(
+    package mutating func histogram(
         _ name: String, help: String, labels: Labels = [:], _ histogram: LatencyHistogram
     ) {
         let labels = Self.text(labels)
@@ -61,12 +64,16 @@ struct PrometheusText {
         add(name, .histogram, help, labels, lines)
     }
 
-    var text: String {
+    package var text: String {
         var text = ""
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {
             text += "# HELP \(name) \(Self.escaped(family.help, quotes: false))\n"
             text += "# TYPE \(name) \(family.kind.rawValue)\n"
-            for sample in Self.ordered(family.samples) { text += sample.lines }
+            let ordered = family.samples.sorted { $0.labels < $1.labels }
+            precondition(
+                zip(ordered, ordered.dropFirst()).allSatisfy { $0.labels != $1.labels },
+                "a metric has the same labels twice")
+            for sample in ordered { text += sample.lines }
         }
         return text
     }
@@ -76,21 +83,8 @@ struct PrometheusText {
     ) {
         precondition(Self.isName(name, colons: true), "a metric has a name that Prometheus refuses")
         precondition(families[name]?.kind ?? kind == kind, "a metric is used as two kinds")
-        families[name, default: Family(kind: kind, help: help)].samples.append((labels, lines))
-    }
-
-    /// Sorts by the bytes of the labels. Swift strings are equal if they look alike, such as "é" in
-    /// one scalar and in two. Clients choose names, and such names are different.
-    private static func ordered(
-        _ samples: [(labels: String, lines: String)]
-    ) -> [(labels: String, lines: String)] {
-        let ordered = samples.sorted { $0.labels.utf8.lexicographicallyPrecedes($1.labels.utf8) }
-        for (sample, next) in zip(ordered, ordered.dropFirst()) {
-            precondition(
-                !sample.labels.utf8.elementsEqual(next.labels.utf8),
-                "a metric has the same labels twice")
-        }
-        return ordered
+        families[name, default: Family(kind: kind, help: help)].samples.append(
+            (labels.exact, lines))
     }
 
     private static func braces(_ labels: String) -> String {
@@ -106,6 +100,7 @@ struct PrometheusText {
 
     /// Escapes backslashes and line feeds, and quotes if the text stands in quotes.
     private static func escaped(_ text: String, quotes: Bool) -> String {
+        guard text.utf8.contains(where: #"\"\#n"#.utf8.contains) else { return text }
         var escaped = ""
         for scalar in text.unicodeScalars {
             switch scalar {
@@ -119,7 +114,7 @@ struct PrometheusText {
     }
 
     /// Nanoseconds as decimal seconds, without rounding and without trailing zeros.
-    static func seconds(_ nanoseconds: UInt64) -> String {
+    package static func seconds(_ nanoseconds: UInt64) -> String {
         let whole = nanoseconds / 1_000_000_000
         var fraction = nanoseconds % 1_000_000_000
         guard fraction > 0 else { return "\(whole)" }

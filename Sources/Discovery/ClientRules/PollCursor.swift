@@ -1,3 +1,5 @@
+package import DiscoveryText
+
 /// The timestamps and cursors that a consumer got with its last polls, and sends with the next one.
 ///
 /// They are valid only for the node that gave them. Another node is asked for everything, so that
@@ -5,8 +7,8 @@
 package struct PollCursor: Sendable {
     /// The node that gave the timestamps, host:port; nil: there are none.
     package private(set) var node: String?
-    private var latest: [String: Int64] = [:]
-    private var bases: [String: DeltaBase] = [:]
+    private var latest: [ExactName: Int64] = [:]
+    private var bases: [ExactName: DeltaBase] = [:]
     /// When this node gave its first answer.
     private var nodeSince: ContinuousClock.Instant?
 
@@ -21,12 +23,12 @@ package struct PollCursor: Sendable {
         // Providers that have renewed only at the former node come to this one with their next
         // renewal, and until then it must not say that the app has no instances.
         let mayLack = now < nodeSince + PollCursor.renewalInterval
-        return latest[app] ?? (hasList && !mayLack ? PollCursor.older : 0)
+        return latest[app.exact] ?? (hasList && !mayLack ? PollCursor.older : 0)
     }
 
     /// The `cursor` to send for an app in the next poll.
     package func cursor(of app: String, at node: String?) -> String {
-        (node == self.node ? bases[app]?.cursor : nil) ?? "0"
+        (node == self.node ? bases[app.exact]?.cursor : nil) ?? "0"
     }
 
     /// The `data` of a response to `polls`, with whole lists in place of deltas. An app whose delta
@@ -35,12 +37,14 @@ package struct PollCursor: Sendable {
         var lists: [JSONTree.Member] = []
         for app in data.members {
             let isDelta = app.value["base"] != .null
-            bases[app.name] = isDelta ? bases[app.name]?.applying(app.value) : DeltaBase(app.value)
+            bases[app.name.exact] =
+                isDelta ? bases[app.name.exact]?.applying(app.value) : DeltaBase(app.value)
             if !isDelta {
                 let members = app.value.members.filter { $0.name != "cursor" }
                 lists.append(
                     .init(name: app.name, value: members.isEmpty ? app.value : .object(members)))
-            } else if let list = bases[app.name]?.list(latest: app.value["latest_timestamp"]) {
+            } else if let list = bases[app.name.exact]?.list(latest: app.value["latest_timestamp"])
+            {
                 lists.append(.init(name: app.name, value: list))
             } else {
                 forget(app.name)
@@ -49,7 +53,9 @@ package struct PollCursor: Sendable {
         return .object(lists)
     }
 
-    package mutating func forget(_ app: String) { (latest[app], bases[app]) = (nil, nil) }
+    package mutating func forget(_ app: String) {
+        (latest[app.exact], bases[app.exact]) = (nil, nil)
+    }
 
     /// Older than any timestamp, but not 0: nodes take 0 for "knows nothing".
     private static let older: Int64 = 1
@@ -63,7 +69,7 @@ package struct PollCursor: Sendable {
 
     /// Stores the timestamp of an app. Returns false if the app had the same one already.
     package mutating func heard(_ timestamp: Int64, of app: String) -> Bool {
-        latest.updateValue(timestamp, forKey: app) != timestamp
+        latest.updateValue(timestamp, forKey: app.exact) != timestamp
     }
 
     /// To be called if the node does not answer. It may have restarted and lost everything, so its

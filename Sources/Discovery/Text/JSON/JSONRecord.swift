@@ -1,5 +1,3 @@
-package import DiscoveryCore
-
 /// The bodies of the native API. A node encodes them, and the commands decode them. A name that a
 /// later release may add to, such as that of a state, stays a text.
 package enum API {}
@@ -104,7 +102,9 @@ package struct JSONMap<Value: JSONCodable>: JSONCodable {
 
     package var values: [Value] { entries.map { $0.value } }
 
-    package subscript(name: String) -> Value? { entries.first { $0.name == name }?.value }
+    package subscript(name: String) -> Value? {
+        entries.first { $0.name.exact == name.exact }?.value
+    }
 }
 
 extension Array: JSONCodable where Element: JSONCodable {
@@ -147,8 +147,6 @@ extension String: JSONCodable {
     package static var blank: Self { "" }
     package init(json: JSONTree) throws(Rejection) { self = try json.expect(\.textIfAny, "a text") }
     package var tree: JSONTree { .text(self) }
-
-    init(text bytes: some Collection<UInt8>) { self.init(decoding: bytes, as: UTF8.self) }
 }
 
 extension JSONCodable where Self: FixedWidthInteger {
@@ -174,12 +172,6 @@ extension Bool: JSONCodable {
     }
 
     package var tree: JSONTree { .boolean(self) }
-}
-
-extension WallTime: JSONCodable {
-    package static var blank: Self { .epoch }
-    package init(json: JSONTree) throws(Rejection) { self.init(try Int64(json: json)) }
-    package var tree: JSONTree { .integer(nanoseconds) }
 }
 
 extension JSONTree: JSONCodable {

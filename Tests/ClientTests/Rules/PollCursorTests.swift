@@ -1,4 +1,4 @@
-import DiscoveryWire
+import DiscoveryClientRules
 import Testing
 
 @Suite struct PollCursorTests {

@@ -1,8 +1,10 @@
+internal import DiscoveryText
+
 /// The list of one app as a node has sent it, to which its deltas are applied.
 struct DeltaBase: Sendable {
     let cursor: String
-    /// By zone and hostname. Bytes, because strings that differ may be equal to Swift.
-    private var instances: [[UInt8]: [[UInt8]: JSONTree]] = [:]
+    /// By zone and hostname.
+    private var instances: [ExactName: [ExactName: JSONTree]] = [:]
     private var schedule: JSONTree
 
     /// Nil if the list has no cursor, like those of bilibili nodes.
@@ -18,8 +20,8 @@ struct DeltaBase: Sendable {
         next.instances = instances
         if !delta.members.contains(where: { $0.name == "scheduler" }) { next.schedule = schedule }
         for gone in delta["removed"].items {
-            let zone = gone.name("zone")
-            next.instances[zone]?[gone.name("hostname")] = nil
+            let zone = gone["zone"].text.exact
+            next.instances[zone]?[gone["hostname"].text.exact] = nil
             if next.instances[zone]?.isEmpty == true { next.instances[zone] = nil }
         }
         next.put(delta["changed"].items)
@@ -28,19 +30,18 @@ struct DeltaBase: Sendable {
 
     private mutating func put(_ changed: [JSONTree]) {
         for instance in changed {
-            instances[instance.name("zone"), default: [:]][instance.name("hostname")] = instance
+            instances[instance["zone"].text.exact, default: [:]][instance["hostname"].text.exact] =
+                instance
         }
     }
 
     /// As a node writes a whole list, but without the zones that have no instance in it.
     func list(latest: JSONTree) -> JSONTree {
-        func sorted<Value>(_ values: [[UInt8]: Value]) -> [(key: [UInt8], value: Value)] {
-            values.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        func sorted<Value>(_ values: [ExactName: Value]) -> [(key: ExactName, value: Value)] {
+            values.sorted { $0.key < $1.key }
         }
         let zones = sorted(instances).map {
-            JSONTree.Member(
-                name: String(decoding: $0.key, as: UTF8.self),
-                value: .list(sorted($0.value).map(\.value)))
+            JSONTree.Member(name: $0.key.description, value: .list(sorted($0.value).map(\.value)))
         }
         let members = [
             ("instances", .object(zones)), ("latest_timestamp", latest), ("scheduler", schedule),
@@ -48,8 +49,4 @@ struct DeltaBase: Sendable {
         return .object(
             members.filter { $0.1 != .null }.map { JSONTree.Member(name: $0, value: $1) })
     }
-}
-
-extension JSONTree {
-    fileprivate func name(_ member: String) -> [UInt8] { Array(self[member].text.utf8) }
 }
