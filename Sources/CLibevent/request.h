@@ -4,6 +4,8 @@
 #define CLIBEVENT_REQUEST_H
 
 #include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
 
 #include <event2/buffer.h>
 #include <event2/event.h>
@@ -31,13 +33,27 @@ static inline void discovery_request_trim(struct evhttp_request *request) {
 
 // Composes the reply with the output headers as they are, and then frees them. evhttp would derive
 // a Connection header from the request's headers by rules of its own, so it sees none of those.
+//
+// `head` has `count` bytes: a status line, and further header lines, each with its CR LF. These go
+// first, as one header whose value has several lines, because evhttp copies and prints each header.
 static inline void discovery_request_reply(struct evhttp_request *request, int status,
-                                           const char *reason) {
+                                           const char *reason, const void *head, size_t count) {
+    char text[count];
+    memcpy(text, head, count);
+    text[count - 2] = '\0';
+    struct evkeyval lines = {.key = strchr(text, '\n')};
+    if (lines.key != NULL) {
+        char *colon = strchr(++lines.key, ':');
+        *colon = '\0';
+        lines.value = colon + 2;
+        TAILQ_INSERT_HEAD(request->output_headers, &lines, next);
+    }
     struct evkeyvalq *received = request->input_headers;
     struct evkeyvalq none = {NULL, &none.tqh_first};
     request->input_headers = &none;
     evhttp_send_reply(request, status, reason, NULL);
     request->input_headers = received;
+    if (lines.key != NULL) TAILQ_REMOVE(request->output_headers, &lines, next);
     evhttp_clear_headers(request->output_headers);
 }
 

@@ -134,7 +134,6 @@ internal import Glibc
             }
             precondition(status == 0, "out of memory")
         }
-        for field in head.fields { add(field.name, field.value) }
         add("Date", date)
         if head.hasBody { add("Content-Length", String(length)) }
         if head.varies(length: length) { add("Vary", "Accept-Encoding") }
@@ -143,7 +142,8 @@ internal import Glibc
         }
         unsafe Self.add(body, to: evhttp_request_get_output_buffer(request))
         unsafe head.reason.withCString {
-            unsafe discovery_request_reply(request, Int32(head.status), $0)
+            unsafe discovery_request_reply(
+                request, Int32(head.status), $0, head.text, head.countOfLines)
         }
         let output = unsafe bufferevent_get_output(buffers)
         let count = unsafe evbuffer_get_length(output)

@@ -48,11 +48,14 @@ package final class ReplyHead: Sendable {
         (status, closes, hasBody) = (head.status, head.closes, head.hasBody)
         (reason, fields) = (head.reason, head.fields + [field])
         isGzipped = head.isGzipped || field.name == "Content-Encoding"
-        var lines = Array(head.text.dropLast(Self.dateName.utf8.count))
+        var lines = Array(head.text.prefix(head.countOfLines))
         lines.append(headLines(field.name + ": " + field.value, []).span)
         lines.append(Self.dateName.utf8.span)
         text = lines
     }
+
+    /// How many bytes of `text` are whole lines.
+    var countOfLines: Int { text.count - Self.dateName.utf8.count }
 
     package var headers: Headers { Headers(fields) }
 
