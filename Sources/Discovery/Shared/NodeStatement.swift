@@ -28,6 +28,9 @@ package struct NodeStatement: Sendable {
     package static let header: StaticString = "Discovery-Statement"
     /// How many milliseconds ago `forward` has acknowledged a write.
     package static let ageHeader: StaticString = "Discovery-Age"
+    /// The `clock` by which a node had taken the earlier writes of that `forward`. A kept write
+    /// counts as later, so that no wrong clock lets it lose against its own predecessor.
+    package static let afterHeader: StaticString = "Discovery-After"
     /// The `clock` after which a node refuses a write. A proxy may still deliver a write that
     /// `forward` has given up, and that would undo later ones.
     package static let deadlineHeader: StaticString = "Discovery-Deadline"
@@ -101,9 +104,13 @@ package struct NodeStatement: Sendable {
 extension Request {
     /// See `NodeStatement.ageHeader`. Zero without a valid header, and ten years at most.
     package var keptFor: TimeSpan {
-        let milliseconds = WebPages.text(of: NodeStatement.ageHeader, in: self).flatMap {
-            UInt64($0)
+        func milliseconds(in header: StaticString) -> Int64? {
+            WebPages.text(of: header, in: self).flatMap { Int64($0) }.map { max(0, $0) }
         }
-        return min(milliseconds ?? 0, 3_650 * 86_400_000) * TimeSpan.millisecond
+        guard let age = milliseconds(in: NodeStatement.ageHeader) else { return .zero }
+        let now = Clocks.now.wall.nanoseconds / 1_000_000
+        let sinceEarlier = now - (milliseconds(in: NodeStatement.afterHeader) ?? 0)
+        return (sinceEarlier > 0 ? min(age, sinceEarlier - 1, 3_650 * 86_400_000) : 0)
+            * TimeSpan.millisecond
     }
 }

@@ -9,6 +9,8 @@ import os
 import random
 import signal
 import socket
+import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -16,8 +18,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import (
-    DISCOVERY, Forward, Node, Response, StandIn, ZONE, eureka_instance, eventually)
+    DISCOVERY, ZONE, Forward, Node, Response, StandIn, eureka_instance, eventually, faked_time,
+    free_port)
 
+APIS = ["native", "eureka", "consul"]
 SETTINGS = "consul.enabled = true\neureka.enabled = true\nchecks.detect_crashes = false"
 # `make test-repeats` builds the program of the last release.
 RELEASED = os.environ.get("DISCOVERY_RELEASED")
@@ -92,8 +96,7 @@ def test_the_newest_write_and_the_operator_win(programs, node, ports, seed):
     chance = random.Random(seed)
     links = [Link(node), Link(node)]
     first, second = (Forward(programs, link.address).start() for link in links)
-    names = [(api, f"{api}{number:02}") for api in ["native", "eureka", "consul"]
-             for number in range(10)]
+    names = [(api, f"{api}{number:02}") for api in APIS for number in range(10)]
 
     def both(machine, api, name, port):
         write(machine, api, "behind", name, port)
@@ -143,6 +146,65 @@ def test_a_dead_program_is_not_listed_at_the_port_that_another_app_has_taken(pro
         assert not node.instances("shop")
 
 
+def test_two_apps_of_one_program_are_listed_although_it_opens_its_port_late(programs, node):
+    link = Link(node)
+    agent = Forward(programs, link.address).start()
+    link.is_up.clear()
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        for app in "shop", "cart":
+            write(agent, "native", app, "one", listener.getsockname()[1])
+        time.sleep(4)
+        listener.listen()
+        link.is_up.set()
+        eventually(lambda: node.instances("shop") and node.instances("cart"))
+
+
+def test_no_wrong_clock_lets_a_kept_write_lose_against_its_predecessor(programs, ports, tmp_path):
+    flags = "--store", tmp_path / "store"
+    node = Node(programs, SETTINGS, *flags, before=faked_time(FAKETIME="+120")).start()
+    link, new = Link(node), ports()
+    agent = Forward(programs, link.address).start()
+    for api in APIS:
+        write(agent, api, "shop", api, ports())
+    link.is_up.clear()
+    for api in APIS:
+        write(agent, api, "shop", api, new)
+    node.stop()
+    Node(programs, SETTINGS, *flags, address=node.address).start()
+    link.is_up.set()
+    eventually(lambda: [urls[0].endswith(f":{new}") for urls, _ in listed(node, "shop").values()]
+               == [True] * len(APIS))
+
+
+def test_a_successor_under_run_returns_soon_after_its_kept_registration_has_lost(programs, node):
+    link, port = Link(node), free_port()
+    agent = Forward(programs, link.address).start()
+    write(agent, "native", "shop", "one", 80)
+    link.is_up.clear()
+    run = programs.start(
+        DISCOVERY, "run", "shop", "one", "--addr", f"http://127.0.0.1:{port}", "--server", agent,
+        "--env", "dev", "--zone", ZONE, "--", sys.executable, "-m", "http.server", "--bind",
+        "127.0.0.1", port, stderr=subprocess.PIPE, text=True)
+    assert any("registered shop as one" in line for line in run.stderr)
+    node.cancel("shop", "one")
+    link.is_up.set()
+    eventually(lambda: node.instances("shop"), 15)
+
+
+def test_a_poll_with_a_rounded_timestamp_waits_in_an_outage(programs, node):
+    link = Link(node)
+    agent = Forward(programs, link.address).start()
+    apps = [f"app{number}" for number in range(16)]
+    for app in apps:
+        node.register(app, "one", "http://10.0.0.1")
+    lists = agent.read("polls", appid=apps, latest_timestamp=[0] * len(apps))
+    link.is_up.clear()
+    rounded = [int(float(lists[app]["latest_timestamp"])) for app in apps]
+    agent.headers["Prefer"] = "wait=1"
+    assert agent.ask("GET", "polls", appid=apps, latest_timestamp=rounded)["code"] == -304
+
+
 def test_a_slow_node_gets_the_heartbeats(programs, node, ports):
     link = Link(node)
     agent = Forward(programs, link.address).start()
@@ -178,16 +240,15 @@ def test_forward_works_in_front_of_the_other_release(programs, ports, agent_prog
     node = Node(programs, SETTINGS, program=node_program).start()
     link = Link(node)
     agent = Forward(programs, link.address, program=agent_program).start()
-    apis = ["native", "eureka", "consul"]
-    for api in apis:
+    for api in APIS:
         write(agent, api, "shop", f"old-{api}", ports())
     target = f"/discovery/balance?env=dev&appid=shop&zone={ZONE}"
     first = agent.send("GET", target, headers={"Prefer": "wait=1"})
-    assert len(json.loads(first.text)["data"]["instances"]) == len(apis)
+    assert len(json.loads(first.text)["data"]["instances"]) == len(APIS)
     link.is_up.clear()
     assert agent.send("GET", target, headers={"Prefer": "wait=1"}).text == first.text
-    for api in apis:
+    for api in APIS:
         write(agent, api, "shop", f"old-{api}", None)
         write(agent, api, "shop", f"new-{api}", ports())
     link.is_up.set()
-    eventually(lambda: ["new" in name for name in node.records("shop")] == [True] * len(apis))
+    eventually(lambda: ["new" in name for name in node.records("shop")] == [True] * len(APIS))

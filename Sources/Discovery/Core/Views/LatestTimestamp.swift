@@ -41,7 +41,7 @@ package struct LatestTimestamp {
     }
 
     /// What a double keeps of a timestamp: 53 bits, with a tie rounded to the even number.
-    static func rounded(_ latest: Int64) -> UInt64 {
+    package static func rounded(_ latest: Int64) -> UInt64 {
         let bits = UInt64(bitPattern: latest)
         let dropped = 11 - bits.leadingZeroBitCount
         guard dropped > 0 else { return bits }

@@ -8,7 +8,8 @@ enum ForwardedHeaders {
     /// With these a client could pose as a peer, as another address, or as this program.
     private static let posing: [StaticString] = [
         "Discovery-Node", "Discovery-Cluster", "Discovery-Settings", "X-Forwarded-For", "X-Real-IP",
-        "Forwarded", NodeStatement.header, NodeStatement.ageHeader, NodeStatement.deadlineHeader,
+        "Forwarded", NodeStatement.header, NodeStatement.ageHeader, NodeStatement.afterHeader,
+        NodeStatement.deadlineHeader,
         NodeStatement.zoneHeader,
     ]
     private static let ofClient = posing + ["Host", "Expect", "Accept-Encoding"]

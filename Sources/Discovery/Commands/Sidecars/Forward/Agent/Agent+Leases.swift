@@ -24,7 +24,7 @@ extension Agent {
     /// the heartbeat would renew the record of a predecessor, perhaps with another port.
     mutating func takeHeartbeat(of instance: String, in step: inout AgentStep) -> Bool {
         leases[instance]?.lastSign = step.now
-        leases[instance]?.port = (false, false)
+        leases[instance]?.port = .own
         let last = writes.all.last { $0.write.service == instance && $0.home.admits(nodes.home) }
         guard let last, last.write.needsLife, last.duty != .awaited else { return false }
         writes[last.id] = last.renewed(in: &step)
@@ -38,25 +38,23 @@ extension Agent {
     }
 
     mutating func notePortClaim(by claimant: DueWrite) {
-        for due in writes.all where claimant.claimsPort(of: due) {
-            writes[due.id]?.port.isClaimed = true
+        for due in writes.all where claimant.takesPort(of: due) {
+            writes[due.id]?.port = .lost
         }
-        for (instance, due) in leases where claimant.claimsPort(of: due) {
-            leases[instance]?.port.isClaimed = true
+        for (instance, due) in leases where claimant.takesPort(of: due) {
+            leases[instance]?.port = .lost
         }
     }
 
     /// Takes the result of `AgentStep.Action.probePort`.
     mutating func notePort(of probed: DueWrite, isOpen: Bool, in step: inout AgentStep) {
         if isOpen {
-            if writes[probed.id]?.hasLostPort == false { noteLife(of: probed.id, in: &step) }
-        } else {
-            writes[probed.id]?.port.wasClosed = true
-            guard let instance = probed.write.service, leases[instance]?.id == probed.id else {
-                return
-            }
-            leases[instance]?.port.wasClosed = true
+            if writes[probed.id]?.port != .lost { noteLife(of: probed.id, in: &step) }
+            return
         }
+        if writes[probed.id]?.port == .own { writes[probed.id]?.port = .closed }
+        guard let instance = probed.write.service, let lease = leases[instance] else { return }
+        if lease.id == probed.id, lease.port == .own { leases[instance]?.port = .closed }
     }
 
     /// `id`: that of a kept registration.
@@ -111,7 +109,7 @@ extension Agent {
         leases = leases.filter { now - $0.value.lastSign <= $0.value.write.lease ?? .zero }
         guard nodes.isOutage else { return }
         for due in writes.all.filter(\.waitsForLife) + leases.values.sorted(by: { $0.id < $1.id })
-        where !due.port.wasClosed {
+        where due.port == .own {
             step.actions.append(.probePort(of: due))
         }
     }

@@ -1,5 +1,7 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
+internal import DiscoveryHTTP
+internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A write is delivered once. Repeating it later would undo what an operator has done since.
@@ -17,14 +19,10 @@ extension Agent {
         acknowledged: Instant? = nil
     ) -> Bool {
         guard case .write(let write) = request.kind else { return false }
-        var due = DueWrite(
+        writes[id] = DueWrite(
             id: id, request: request, write: write, home: home ?? nodes.home, lastSign: lastSign,
             acknowledged: write.kind == .report ? lastSign : acknowledged ?? lastSign, duty: .kept,
             isSaved: true)
-        // Nobody has watched the port meanwhile.
-        due.port.wasClosed = true
-        notePortClaim(by: due)
-        writes[id] = due
         lastID = max(lastID, id)
         return true
     }
@@ -106,6 +104,7 @@ extension Agent {
         }
         remove(due, in: &step)
         if response.isSuccess || response.isNotFound && due.write.isRemoval {
+            clockOfLastWrite = response.statement?.clock
             for old in replaced(by: due) { remove(old, in: &step) }
             if due.write.needsLife, response.statement != nil { follow(lease: due) }
         } else if due.duty == .kept, due.write.kind != .report {
@@ -145,6 +144,7 @@ extension Agent {
         }
         var due = due
         due.acknowledged = step.now
+        due.request.headers[NodeStatement.afterHeader] = clockOfLastWrite.map { "\($0)" }
         let hasRoom = writes.hasRoom(for: due)
         let problem = hasRoom ? step.save(due) : "too many writes are kept"
         if let problem, due.write.needsFolder || !hasRoom {
@@ -207,7 +207,7 @@ extension DueWrite {
     /// After a heartbeat, or an equal report.
     func renewed(in step: inout AgentStep) -> DueWrite {
         var due = self
-        (due.lastSign, due.port) = (step.now, (false, false))
+        (due.lastSign, due.port) = (step.now, .own)
         if write.kind == .report { due.acknowledged = step.now }
         if isSaved { step.actions.append(.touch(write: id)) }
         return due

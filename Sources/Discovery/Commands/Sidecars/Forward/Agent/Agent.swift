@@ -23,6 +23,8 @@ struct Agent {
     /// The polls that no node has taken, and for which no list has news.
     var held: [Int: Call] = [:]
     var lastID = 0
+    /// See `NodeStatement.afterHeader`.
+    var clockOfLastWrite: Int64?
     private var nextSweep = Instant.longAgo
     private var loggedOutage: Instant?
     private var hasMetBilibiliNode = false

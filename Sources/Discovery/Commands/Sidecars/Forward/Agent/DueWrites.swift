@@ -14,8 +14,15 @@ struct DueWrite {
         case repeatedIfLost
     }
 
+    /// What has become of the provider's port since its last sign.
+    enum Port {
+        case own, closed
+        /// Another service has registered with the closed port, which so shows no life any more.
+        case lost
+    }
+
     var id: Int
-    let request: AgentRequest
+    var request: AgentRequest
     var write: ServiceWrite
     var home: ClusterHome
     /// The arrival, or the last heartbeat or equal report since.
@@ -27,9 +34,7 @@ struct DueWrite {
     var isUnderWay = false
     /// Whether the provider has shown life since a node has returned.
     var isAlive = false
-    /// Since the last sign: whether the provider's port has been found closed, and whether the
-    /// registration of another service has named that port.
-    var port = (wasClosed: false, isClaimed: false)
+    var port = Port.own
     /// When the write, or the probe of its port, may be tried again.
     var retryAt = Instant.longAgo
     /// The last refusal that was logged.
@@ -37,11 +42,8 @@ struct DueWrite {
 
     var waitsForLife: Bool { duty != .awaited && write.needsLife && !isAlive }
 
-    /// If so, an open port shows no life of this provider.
-    var hasLostPort: Bool { port.wasClosed && port.isClaimed }
-
-    func claimsPort(of other: DueWrite) -> Bool {
-        write.place != nil && write.place?.port == other.write.place?.port
+    func takesPort(of other: DueWrite) -> Bool {
+        other.port == .closed && write.place != nil && write.place == other.write.place
             && request.client == other.request.client && write.service != other.write.service
     }
 

@@ -106,8 +106,11 @@ struct Poll {
         return response
     }
 
+    /// As at a node, the client's timestamp may have been rounded.
     private func version(_ app: App, _ lists: RememberedLists) -> Int64 {
-        app.key.map { lists[$0]?.version ?? 0 } ?? NodeAddresses.madeUpVersion
+        let version = app.key.map { lists[$0]?.version ?? 0 } ?? NodeAddresses.madeUpVersion
+        return LatestTimestamp.rounded(version) == LatestTimestamp.rounded(app.latest)
+            ? app.latest : version
     }
 
     /// An empty list is no news: the Go SDK ignores it, and would poll again without a pause.
