@@ -14,7 +14,7 @@ def test_a_refused_heartbeat_is_repeated_before_the_next_is_due(node, programs):
     def respond(request):
         if request.path.startswith("/discovery/renew"):
             heartbeats.append(time.monotonic())
-            if len(heartbeats) == 1:
+            if len(heartbeats) == 2:
                 return Response(200, '{"code":-503,"message":"the node is stopping"}')
         response = request.pass_on(node)
         return response._replace(body=response.body.replace(str(node), proxy.address))
@@ -24,5 +24,5 @@ def test_a_refused_heartbeat_is_repeated_before_the_next_is_due(node, programs):
         DISCOVERY, "run", "demo", "me", "--addr", f"http://127.0.0.1:{port}", "--lease", "24s",
         "--server", proxy.address, "--env", "dev", "--zone", ZONE, "--",
         sys.executable, "-c", LISTENER.format(port), stdin=subprocess.PIPE)
-    eventually(lambda: len(heartbeats) > 1)
-    assert heartbeats[1] - heartbeats[0] < 6
+    eventually(lambda: len(heartbeats) > 2, 30)
+    assert heartbeats[2] - heartbeats[1] < 6

@@ -1,4 +1,5 @@
 """`discovery watch`, and the file that it keeps."""
+import signal
 import subprocess
 
 import pytest
@@ -60,6 +61,16 @@ def test_a_node_that_has_just_started_empty_leaves_the_file_alone(programs, tmp_
     node.register("demo", "b", "http://10.0.0.3")
     eventually(lambda: log.exists() and "10.0.0.3" in log.read_text())
     assert "127.0.0.1:1" not in log.read_text()
+
+
+def test_the_command_ends_with_watch(node, programs, tmp_path):
+    node.register("demo", "a", "http://10.0.0.2")
+    begun, ended = tmp_path / "begun", tmp_path / "ended"
+    render(programs, node, tmp_path, "--exec",
+           f"trap 'touch {ended}' TERM; touch {begun}; sleep 20 & wait")
+    eventually(begun.exists)
+    programs.all[-1].send_signal(signal.SIGINT)
+    eventually(ended.exists)
 
 
 @pytest.mark.release

@@ -50,15 +50,19 @@ struct ChildProgram {
         self.id = id
     }
 
-    /// Lets the kernel send the program SIGTERM when this process ends, however it ends. The end of
-    /// a pipe that is closed first raises the signal at the other end.
-    func endWithThisProcess() throws(CommandFailure) {
+    /// Lets the kernel send the program, or its group, SIGTERM when this process ends, however it
+    /// ends. The end of a pipe that is closed first raises the signal at the other end. Returns
+    /// both ends.
+    @discardableResult
+    func endWithThisProcess(asGroup: Bool = false) throws(CommandFailure) -> [Int32] {
         let setSignal: Int32 = 10  // F_SETSIG, which Swift's module for glibc lacks.
-        for end in try Self.makePipe() {
-            _ = fcntl(end, F_SETOWN, id)
+        let ends = try Self.makePipe()
+        for end in ends {
+            _ = fcntl(end, F_SETOWN, asGroup ? -id : id)
             _ = fcntl(end, setSignal, SIGTERM)
             _ = fcntl(end, F_SETFL, O_ASYNC)
         }
+        return ends
     }
 
     /// The end to read from, and the end to write to. No child inherits them.
@@ -105,6 +109,13 @@ struct ChildProgram {
         let child: ChildProgram
         do { child = try ChildProgram(["/bin/sh", "-c", line], leadsGroup: true) } catch {
             return -1
+        }
+        // Ctrl-C does not reach the line's group.
+        let ends = (try? child.endWithThisProcess(asGroup: true)) ?? []
+        defer {
+            // The line may have started a daemon, which must get no signal.
+            for end in ends { _ = fcntl(end, F_SETFL, 0) }
+            for end in ends { close(end) }
         }
         let (start, timer) = (ContinuousClock.now, DispatchSource.makeTimerSource())
         timer.setEventHandler {

@@ -28,6 +28,9 @@ struct ProgramRegistration {
     var isRegistered = false
     /// Whether another program has registered under this name since.
     private(set) var isDisplaced = false
+    /// Whether the last response has shown the instance. Until then `forward` may only have kept the
+    /// registration, which can still lose against a predecessor's deregistration.
+    private(set) var isConfirmed = false
     var pace = HeartbeatPace()
     var port = PortWatch()
     var listeners = Listeners()
@@ -86,9 +89,9 @@ struct ProgramRegistration {
         do throws(CommandFailure) {
             let response = try caller.ask(route, (key?.fields ?? []) + fields, seconds: callSeconds)
             code = response.code
-            if route == .renew, code == .success, let held = API.Instance(response.rawData),
-                !owner.owns(held)
-            {
+            let held = route == .renew && code == .success ? API.Instance(response.rawData) : nil
+            isConfirmed = held != nil
+            if let held, !owner.owns(held) {
                 (isDisplaced, isRegistered) = (true, false)
                 StandardStream.error.write(
                     line: "discovery run: another program has registered under this name; this "

@@ -35,8 +35,8 @@ final class Registrar: Sendable {
     private let queue = DispatchQueue(label: "discovery.run")
 
     private static let probeMilliseconds = 100
-    /// How often a displaced program looks whether its name is free.
-    private static let displacedMilliseconds = 3_000
+    /// How often the program looks at its name while that is another's, or is not confirmed.
+    private static let doubtMilliseconds = 3_000
 
     /// By default the renewals are as frequent as those of all clients. The lease is three times as
     /// long.
@@ -175,7 +175,7 @@ final class Registrar: Sendable {
         if registration.isRegistered {
             let code = registration.send(.renew)
             if registration.isDisplaced {
-                return min(renewMilliseconds, Self.displacedMilliseconds)
+                return min(renewMilliseconds, Self.doubtMilliseconds)
             }
             let next = next(after: .renew, code, &registration)
             return next.step == .register ? register(&registration) : next.milliseconds
@@ -199,7 +199,7 @@ final class Registrar: Sendable {
         }
         // A renewal would keep the other program's instance alive.
         if registration.isDisplaced, registration.holders()?.allSatisfy(owner.owns) != true {
-            return min(renewMilliseconds, Registrar.displacedMilliseconds)
+            return min(renewMilliseconds, Registrar.doubtMilliseconds)
         }
         let isNew = !registration.mayBeRegistered
         if isNew { warnOfOthers(named: key, registration) }
@@ -221,7 +221,9 @@ final class Registrar: Sendable {
         var random = SystemRandomNumberGenerator()
         let next = registration.pace.next(
             after: step, code: code, interval: .milliseconds(renewMilliseconds), using: &random)
-        return (next.step, Int(next.pause / .milliseconds(1)))
+        let isInDoubt = code == .success && !registration.isConfirmed
+        let pause = Int(next.pause / .milliseconds(1))
+        return (next.step, isInDoubt ? min(pause, Self.doubtMilliseconds) : pause)
     }
 
     /// Says whom the program is about to replace: an instance of the same name at another address.
