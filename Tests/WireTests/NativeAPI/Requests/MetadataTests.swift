@@ -280,6 +280,11 @@ import Testing
         #expect(content.unpacked.addrs == [bytes("http://a:1"), bytes("grpc://b:2")])
     }
 
+    @Test(arguments: ["0", "-1", "5.0", "heavy"])
+    func `a weight that would count as the usual one is refused`(weight: String) {
+        #expect(refusal(.plain(.register, Self.register + "&weight=" + weight)) != nil)
+    }
+
     @Test func `an update does not take a weight for nothing`() {
         #expect(refusal(.plain(.set, Self.key + "&weight=5")) != nil)
     }

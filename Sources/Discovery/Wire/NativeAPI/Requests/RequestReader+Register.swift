@@ -77,6 +77,10 @@ extension RequestReader {
     private mutating func declared(after metadata: [InstanceContent.Entry]) throws(Rejection)
         -> [InstanceContent.Entry]
     {
+        let weight = array(fields.first(.weight))
+        guard weight.isEmpty || Balancing.validWeight(weight.span) != nil else {
+            throw Rejection("weight must be a whole number above 0; to get no calls, set status=2")
+        }
         try fields.expandArrays(of: .check)
         let checks = fields.pairs.filter { $0.name == .check && !$0.value.isEmpty }
         var given: [(key: String, name: FieldName, value: ByteRange)] = [
