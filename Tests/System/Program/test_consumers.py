@@ -164,6 +164,25 @@ def test_a_caching_nginx_gives_them_no_old_list_and_gets_a_request_a_second(
     assert counter.count_of_idle_requests(3) <= len(PROGRAMS) * 4
 
 
+@pytest.mark.long(20)
+def test_they_keep_their_list_and_pace_behind_a_proxy_that_spoils_the_headers(programs, node):
+    def respond(request):
+        for name in "Prefer", "If-None-Match":
+            del request.headers[name]
+        response = request.pass_on(node)
+        return response._replace(headers={"ETag": f'"{time.monotonic_ns()}"'})
+
+    counter = Counter(StandIn(respond).address)
+    register(node, "only")
+    consumers = Consumers(programs, f"http://{counter.address}")
+    consumers.call_only("only")
+    assert counter.count_of_idle_requests(3) <= len(PROGRAMS) * 4
+    # Without `Prefer`, the empty list is an error with HTTP 200.
+    node.cancel("stock", "only", "local")
+    assert counter.count_of_idle_requests(3) <= len(PROGRAMS) * 4
+    consumers.call_only("only")
+
+
 @pytest.mark.long(30)
 def test_they_use_tls_and_a_token(programs, tmp_path):
     tls, secure = new_certificate(tmp_path), free_address()
