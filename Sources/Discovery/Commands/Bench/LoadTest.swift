@@ -212,7 +212,7 @@ final class LoadTest {
             node.ownCriticalProblems.map { "\(node.address): \($0.text)" }
         }
         report.forbid(
-            "critical problems of the nodes", count: problems.count,
+            "critical problems within the tested nodes", count: problems.count,
             .negative(Message.shown(problems.joined(separator: "; "))))
     }
 

@@ -17,7 +17,9 @@ struct TestedNode {
         let unit: String
 
         /// How many times the present use fits into the limit.
-        var headroom: Double { limit / max(used, limit / 1_000) }
+        static let headroomMax = 1_000.0
+
+        var headroom: Double { used > 0 ? min(limit / used, Self.headroomMax) : Self.headroomMax }
     }
 
     let address: ServerAddress
@@ -83,10 +85,13 @@ struct TestedNode {
     var rows: [[String]] {
         if resources.isEmpty { return [["\(address)", "gives no figures", "-", "-", "-"]] }
         return resources.map { resource in
-            let unit = resource.unit.isEmpty ? "" : " \(resource.unit)"
-            return [
-                "\(address)", resource.name, resource.used.shown + unit,
-                resource.limit.shown + unit, "\(resource.headroom.shown) times",
+            let figures = [resource.used, resource.limit].map { figure in
+                let unit = figure == 1 && resource.unit == "cores" ? "core" : resource.unit
+                return unit.isEmpty ? figure.shown : "\(figure.shown) \(unit)"
+            }
+            let over = resource.headroom >= Resource.headroomMax ? "over " : ""
+            return ["\(address)", resource.name] + figures + [
+                "\(over)\(resource.headroom.shown) times"
             ]
         }
     }
