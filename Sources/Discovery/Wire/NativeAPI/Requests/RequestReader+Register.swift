@@ -61,7 +61,7 @@ extension RequestReader {
         var metadata = try colored()
         let text = fields.first(.metadata)
         try fields.checkLength(.metadata, text, bytesMax: limits.metadataBytesMax)
-        // Of equal keys the last counts. So the metadata beats `color`, and loses to `declared`.
+        // The last of equal keys counts, so the metadata beats `color`, and loses to `declared`.
         switch try MetadataReader.read(fields.bytes.span.extracting(text.range), limits) {
         case .nothing, .null: break
         case .entries(let entries): metadata = metadata.isEmpty ? entries : metadata + entries
