@@ -89,7 +89,7 @@ extension SideBySideTests {
             // Principals have names only if the file is read, and a cursor is of one node.
             let changing = try Regex(
                 #"[0-9]{19}|milliseconds":[0-9]+|1:\#(port)|1:\#(securePort)|"cursor":"[^"]*""#
-                    + #"|,"principal":"[^"]*"|"consumers":\[.*\]"#)
+                    + #"|,"principal":"[^"]*"|"consumers":\[.*\]|"usage":\{[^}]*\}"#)
             return try Route.allCases.flatMap { route in
                 try zip(Caller.allCases, clients).map { caller, client in
                     let reply = try client.exchange(Self.request(route, by: caller))

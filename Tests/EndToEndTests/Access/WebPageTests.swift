@@ -6,8 +6,12 @@ extension SideBySideTests {
     /// Pages whose owner lets their name lead to the machine of their reader.
     @Suite struct WebPageTests {
         private func status(_ path: String, host: String, port: UInt16) throws -> Int {
-            try HTTPClient(port: port).exchange("GET \(path) HTTP/1.1\r\nHost: \(host)\r\n\r\n")
-                .status
+            let request = "GET \(path) HTTP/1.1\r\nHost: \(host)\r\n\r\n"
+            let reply = try HTTPClient(port: port).exchange(request)
+            guard path.hasPrefix("/discovery/") else { return reply.status }
+            // kratos sees only the code of a native route.
+            #expect(reply.status == 200)
+            return try reply.code == 0 ? 200 : -reply.code
         }
 
         @Test func `a foreign name reads no plain port on loopback`() throws {

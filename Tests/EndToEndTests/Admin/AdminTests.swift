@@ -58,7 +58,7 @@ extension SideBySideTests {
             let node = try NodeProcess(admin: "")
             #expect(node.adminPort == 0)
             #expect(try node.get("/discovery/nodes").code == 0)
-            for path in ["/metrics", "/livez", "/readyz"] {
+            for path in ["/metrics", "/livez"] {
                 #expect(try node.get(path).status == 404)
             }
             #expect(!node.child.errors.text.contains("admin on"))

@@ -337,7 +337,7 @@ extension SideBySideTests {
             ("--cluster a.b", 64, "small letters"), ("--zone-map a", 64, "--zone-map must be like"),
             ("--env-map a=b,a=c", 64, "--env-map must be like"),
             ("--zone x", 4, "not running in a pod"), ("--api 127.0.0.1:1", 4, "--api must be"),
-            ("--api http://127.0.0.1:1 --api-token-file /dev/null", 4, "must have one token"),
+            ("--api http://127.0.0.1:1 --api-token-file /dev/null", 4, "/dev/null is empty"),
         ])
         func `a wrong flag is named`(flags: String, code: Int, cause: String) throws {
             let ended = try Command.run(

@@ -32,7 +32,7 @@ extension SideBySideTests {
                 ("/no/route", ""), ("/discovery/fetch", ""), ("/v1/session/list", ""),
             ]
             for (target, lists) in expected {
-                #expect(try statement(target) == "env=dev&zone=sh001" + lists)
+                #expect(try statement(target) == "env=dev&zone=sh001&age" + lists)
             }
         }
 

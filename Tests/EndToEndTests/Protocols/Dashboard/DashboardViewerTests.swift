@@ -138,16 +138,19 @@ extension SideBySideTests {
         }
 
         /// Fails for a new field until `ViewerPolicy` or this test decides on it.
-        @Test func `a viewer of all apps lacks only the authors and the actions`() throws {
+        @Test func `a viewer of all apps lacks only the authors, the actions and the usage`() throws
+        {
             let site = try Site()
             try site.write("drain", Form.key("h1") + "&seconds=600&reason=disk&force=true")
             func names(_ path: String, as token: String) throws -> Set<Substring> {
-                Set(try site.page(path, as: token).text.matches(of: /"(\w+)":/).map(\.1))
+                let text = try site.page(path, as: token).text
+                    .replacing(/"usage":\{[^}]*\}/, with: #""usage":0"#)
+                return Set(text.matches(of: /"(\w+)":/).map(\.1))
             }
             for page in ["overview", "apps", "apps?app=demo.app", "apps?app=secret.pay", "nodes"] {
                 let lacking = try names("/ui/\(page)", as: GuardedNode.clusterToken)
                     .subtracting(try names("/ui/\(page)", as: GuardedNode.token))
-                #expect(lacking.subtracting(["author"]) == ["hasActions"], "\(page)")
+                #expect(lacking.subtracting(["author", "usage"]) == ["hasActions"], "\(page)")
             }
         }
 

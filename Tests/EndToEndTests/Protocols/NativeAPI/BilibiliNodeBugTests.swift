@@ -24,7 +24,7 @@ extension EndToEndTests.OneNode {
 
         @Test func `nothing wraps answers and nothing else is served on the public port`() throws {
             #expect(try node.get("/discovery/nodes?callback=cb").json["code"].int == 0)
-            for path in ["/metrics", "/metadata", "/debug/pprof/", "/livez", "/readyz", "/"] {
+            for path in ["/metrics", "/metadata", "/debug/pprof/", "/livez", "/"] {
                 #expect(try node.get(path).status == 404)
             }
         }

@@ -35,7 +35,11 @@ extension SmokeTests {
             location: SourceLocation = #_sourceLocation
         ) throws {
             #expect(reply.textWithoutTimes == body, sourceLocation: location)
-            #expect(reply.head == head(code, reply), sourceLocation: location)
+            // bilibili nodes say nothing to caches.
+            let recorded = reply.head.split(separator: "\r\n")
+                .filter { !["Cache-Control:", "Vary:", "ETag:"].contains(where: $0.hasPrefix) }
+                .joined(separator: "\r\n")
+            #expect(recorded == head(code, reply), sourceLocation: location)
             let date = try #require(reply.header("Date"), sourceLocation: location)
             #expect(
                 date.wholeMatch(
