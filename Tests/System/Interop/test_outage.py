@@ -40,8 +40,10 @@ def test_py_consul_starts_and_stops(site, stop):
     assert start("old") == ["p1"]
     site.down(stop)
     assert start("new") == ["p1"] and client.agent.service.deregister("old")
-    with pytest.raises(consul.ConsulException):
-        client.health.service("unseen")
+    # For nodes that only hang, such a read waits.
+    if stop == signal.SIGKILL:
+        with pytest.raises(consul.ConsulException):
+            client.health.service("unseen")
     site.up()
     eventually(lambda: site.services() == {"new"})
     assert len(site.log.read_text().splitlines()) == 3

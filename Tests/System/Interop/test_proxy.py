@@ -120,8 +120,8 @@ def test_no_request_fails_while_all_nodes_restart_in_quick_turns(nodes):
             use_every_node()
 
 
-def test_the_route_nodes_names_the_nodes_and_readyz_is_on_the_admin_port(nodes):
+def test_the_route_nodes_names_the_nodes_and_readyz_is_on_both_ports(nodes):
     listed = CLIENT.read("nodes")
     assert sorted(each["addr"] for each in listed) == [f"{host}:7171" for host in NODES]
     assert get(f"http://{NODES[0]}:7172/readyz") == "ok\n"
-    assert CLIENT.send("GET", "/readyz").status == 404
+    assert CLIENT.send("GET", "/readyz").text == "ok\n"

@@ -18,14 +18,14 @@ NEW = "init cluster --env prod --zone a=127.0.0.1,127.0.0.2 --zone b=::1"
 HOSTS = ["127.0.0.1", "127.0.0.2", "::1"]
 # Kills the program when it has put so many files in place, and has written the next file aside.
 KILL = """
-#include <fcntl.h>
+#define _GNU_SOURCE
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-int rename(const char *from, const char *to) {
+int renameat(int from_folder, const char *from, int to_folder, const char *to) {
     static int count;
     if (count++ == atoi(getenv("RENAMES"))) raise(SIGKILL);
-    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+    return renameat2(from_folder, from, to_folder, to, 0);
 }
 """
 JAVA = """

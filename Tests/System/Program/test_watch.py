@@ -1,5 +1,4 @@
 """`discovery watch`, and the file that it keeps."""
-import signal
 import subprocess
 
 import pytest
@@ -7,12 +6,12 @@ import pytest
 from harness import DISCOVERY, ZONE, Node, StandIn, eventually
 
 
-def render(programs, server, folder, *flags):
+def render(programs, server, folder, *flags, **options):
     """Starts a `watch` of the app demo. Returns a function that reads its file."""
     (folder / "in").write_text("{{each demo}}\n{{host}}:{{port}}\n{{end}}\n")
     output = folder / "out"
     programs.start(DISCOVERY, "watch", "demo", "--server", server, "--env", "dev",
-                   "--template", folder / "in", "--output", output, *flags)
+                   "--template", folder / "in", "--output", output, *flags, **options)
     return lambda: output.read_text().split() if output.exists() else None
 
 
@@ -65,11 +64,12 @@ def test_a_node_that_has_just_started_empty_leaves_the_file_alone(programs, tmp_
 
 def test_the_command_ends_with_watch(node, programs, tmp_path):
     node.register("demo", "a", "http://10.0.0.2")
-    begun, ended = tmp_path / "begun", tmp_path / "ended"
-    render(programs, node, tmp_path, "--exec",
-           f"trap 'touch {ended}' TERM; touch {begun}; sleep 20 & wait")
-    eventually(begun.exists)
-    programs.all[-1].send_signal(signal.SIGINT)
+    ended = tmp_path / "ended"
+    render(programs, node, tmp_path, "--exec", f"trap 'touch {ended}' TERM; sleep 30 & wait",
+           stderr=subprocess.PIPE, text=True)
+    watch = programs.all[-1]
+    assert any("still runs" in line for line in watch.stderr)
+    watch.kill()
     eventually(ended.exists)
 
 
