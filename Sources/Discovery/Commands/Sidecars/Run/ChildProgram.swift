@@ -111,7 +111,10 @@ struct ChildProgram {
             return -1
         }
         // Ctrl-C does not reach the line's group.
-        let ends = (try? child.endWithThisProcess(asGroup: true)) ?? []
+        var ends: [Int32] = []
+        do { ends = try child.endWithThisProcess(asGroup: true) } catch {
+            CommandOutput.note("\(line): may outlive this program: \(error)")
+        }
         defer {
             // The line may have started a daemon, which must get no signal.
             for end in ends { _ = fcntl(end, F_SETFL, 0) }

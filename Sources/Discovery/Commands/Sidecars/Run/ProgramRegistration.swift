@@ -28,8 +28,8 @@ struct ProgramRegistration {
     var isRegistered = false
     /// Whether another program has registered under this name since.
     private(set) var isDisplaced = false
-    /// Whether the last response has shown the instance. Until then `forward` may only have kept the
-    /// registration, which can still lose against a predecessor's deregistration.
+    /// Whether the last response has shown the instance. Until then `forward` may only have kept
+    /// the registration, which can still lose against a predecessor's deregistration.
     private(set) var isConfirmed = false
     var pace = HeartbeatPace()
     var port = PortWatch()

@@ -65,15 +65,18 @@ struct AppFollower {
         nextConfirmation = Clocks.monotonic + 30_000_000_000
         for (index, app) in apps.enumerated() where app.data == nil || app.hasInstances {
             let response: NodeResponse
+            var list: API.App?
             do throws(CommandFailure) {
                 let status = app.data == nil ? "1" : "2"
                 let fields = [("env", env), ("appid", app.name), ("status", status)]
                 response = try registry.ask(.fetch, fields, seconds: 2)
+                if app.data == nil, response.code == .success {
+                    list = try response.data(API.App.self)
+                }
             } catch {
                 return
             }
             apps[index].isDenied = response.code == .forbidden
-            let list = app.data == nil ? try? response.data(API.App.self) : nil
             guard response.code == .notFound || list?.instances.isEmpty == true else { continue }
             // A node that has just restarted empty has not taken the known instances out.
             let isNewNode =

@@ -41,6 +41,8 @@ struct Agent {
         let (id, kind) = (newID(), request.kind)
         switch kind {
         case .write(let write):
+            // From now on, such a heartbeat would renew the record of a predecessor.
+            if let late = write.service.flatMap(lateHeartbeat) { _ = close(late, in: &step) }
             add(write, request, id: id, in: &step)
             return id
         case .heartbeat(let instance) where takeHeartbeat(of: instance, in: &step):
@@ -64,11 +66,13 @@ struct Agent {
     private mutating func sendLate(
         _ heartbeat: AgentRequest, of instance: String, in step: inout AgentStep
     ) {
-        let isUnderWay = calls.values.contains {
-            if case .lateHeartbeat(instance) = $0.purpose { true } else { false }
-        }
-        guard !isUnderWay, isRegistered(instance) else { return }
+        guard lateHeartbeat(of: instance) == nil, isRegistered(instance) else { return }
         send(newID(), Call(heartbeat, .lateHeartbeat(of: instance), at: step.now), in: &step)
+    }
+
+    /// The ID of the call that is under way.
+    private func lateHeartbeat(of instance: String) -> Int? {
+        calls.first { if case .lateHeartbeat(instance) = $1.purpose { true } else { false } }?.key
     }
 
     /// The client's write is still delivered, as it would be by a node.
