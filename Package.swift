@@ -59,7 +59,7 @@ let program: [Target] = [
     module(
         "Core", uses: ["DiscoveryModel"],
         exclude: [
-            "README.md", "Cluster/README.md", "Events/README.md",
+            "README.md", "Cluster/README.md", "ConsulAndEureka/README.md", "Events/README.md",
             "Health/README.md", "Leases/README.md", "Node/README.md", "Persistence/README.md",
             "Registry/README.md", "State/README.md", "Traffic/README.md", "Watch/README.md",
         ], settings: .simulated),

@@ -4,15 +4,28 @@ enum CoreRules {
 
     /// A folder may use only those before it.
     static let folders = [
-        "Support", "State", "Views", "Traffic", "Messages", "Registry", "Bilibili", "Leases",
-        "Health", "Records", "Watch", "Cluster", "Persistence", "Events", "Consumers", "Node",
+        "Support", "State", "Views", "Traffic", "Messages", "Registry", "ConsulAndEureka",
+        "Bilibili", "Leases", "Health", "Records", "Watch", "Cluster", "Persistence", "Events",
+        "Consumers", "Node",
     ]
 
-    /// `Traffic/` has all of its subject, so some of its files are of later layers.
-    private static let laterTraffic = [
-        (prefix: "Node+", layer: "Node"), (prefix: "Registry+", layer: "Registry"),
-        (prefix: "Traffic.swift", layer: "Registry"), (prefix: "TrafficPreview", layer: "Registry"),
+    /// Two folders have all of their subject, so some of their files are of other layers.
+    private static let otherLayers = [
+        (prefix: "Traffic/Node+", layer: "Node"), (prefix: "Traffic/Registry+", layer: "Registry"),
+        (prefix: "Traffic/Traffic.swift", layer: "Registry"),
+        (prefix: "Traffic/TrafficPreview", layer: "Registry"),
+        (prefix: "ConsulAndEureka/Node+", layer: "Node"),
+        (prefix: "ConsulAndEureka/ExternalIDs", layer: "State"),
+        (prefix: "ConsulAndEureka/ID", layer: "State"),
+        (prefix: "ConsulAndEureka/MachineRecords", layer: "State"),
+        (prefix: "ConsulAndEureka/MachineMaintenance", layer: "State"),
+        (prefix: "ConsulAndEureka/MirroredCopy", layer: "State"),
+        (prefix: "ConsulAndEureka/OperatorActions", layer: "State"),
     ]
+
+    /// The way of a registration, a heartbeat, a deregistration and a peer's record.
+    static let mainPath = ["Registration", "Heartbeat", "Deregistration", "Merge", "Put", "Commit"]
+        .map { "\(root)/Node/Node+\($0).swift" }
 
     /// The parts of several files, whose state cannot be `private`, with their names in `Node`.
     static let parts = [
@@ -67,9 +80,39 @@ enum CoreRules {
         }
     }
 
+    /// The main path reaches `ConsulAndEureka/` only through the functions of `ProtocolRules.swift`
+    /// and `Node+ProtocolRules.swift`.
+    static func protocols(_ files: [SourceFile]) -> [Violation] {
+        let folder = files.filter { $0.isSwift && $0.isUnder("\(root)/ConsulAndEureka") }
+        let rules = folder.filter { !$0.path.hasSuffix("ProtocolRules.swift") }
+        let functions = rules.filter { $0.path.contains("/Node+") }.flatMap(\.code).compactMap(
+            declaredFunction)
+        let parts = folder.filter { $0.path.hasSuffix("/ProtocolRules.swift") }.flatMap(\.code)
+            .compactMap(storedVariable).map { "protocolRules.\($0)" }
+        let names =
+            (rules.flatMap(\.code).compactMap(declaredType) + functions).map(String.init) + parts
+            + ["isOfMachine", "isOfCopy", "actions"]
+        return files.filter { mainPath.contains($0.path) }.flatMap { file in
+            file.code.enumerated().compactMap { index, code in
+                names.first { code.contains($0) && Rules.containsWord($0, in: code) }.map {
+                    Violation(
+                        path: file.path, line: index + 1,
+                        remedy: "\($0) is of ConsulAndEureka: use it in Node+ProtocolRules.swift")
+                }
+            }
+        }
+    }
+
+    /// The name of the function that a line declares, unless it is private.
+    private static func declaredFunction(_ code: String) -> Substring? {
+        let words = code.split { !$0.isLetter }
+        guard words.first != "private" else { return nil }
+        return words.firstIndex(of: "func").flatMap { words.dropFirst($0 + 1).first }
+    }
+
     private static func layer(of file: SourceFile) -> Int? {
-        let traffic = laterTraffic.first { file.path.hasPrefix("\(root)/Traffic/\($0.prefix)") }
-        return folders.firstIndex { $0 == traffic?.layer ?? "" }
+        let other = otherLayers.first { file.path.hasPrefix("\(root)/\($0.prefix)") }
+        return folders.firstIndex { $0 == other?.layer ?? "" }
             ?? folders.firstIndex { file.isUnder("\(root)/\($0)") }
     }
 

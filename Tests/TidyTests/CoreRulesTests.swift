@@ -17,6 +17,22 @@ import Testing
         #expect(found == ["A.swift:2", "C.swift:0"])
     }
 
+    @Test func `the main path reaches the rules of Consul and Eureka only by their occasions`() {
+        let use =
+            "follow()\nremoveMoved()\nMachines()\nprotocolRules.ids\nprotocolRules.derive()\nhide()"
+        let files = [
+            file("ConsulAndEureka/Machines.swift", "struct Machines {}"),
+            file(
+                "ConsulAndEureka/ProtocolRules.swift", "struct ProtocolRules {\n    var ids: I\n}"),
+            file("ConsulAndEureka/Node+ProtocolRules.swift", "    func follow()"),
+            file(
+                "ConsulAndEureka/Node+Moves.swift",
+                "    func removeMoved()\n    private func hide()"),
+            file("Node/Node+Merge.swift", use), file("Node/Node+Reports.swift", use),
+        ]
+        #expect(CoreRules.protocols(files).map(\.line) == [2, 3, 4])
+    }
+
     @Test func `only its own folder may reach into a part`() {
         let state = "struct P {\n    var peers = 0\n    var count: Int { peers }\n}"
         let use = "cluster.count\ncluster.peers += 1\ncluster.peersMax"

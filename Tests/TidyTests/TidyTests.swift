@@ -22,6 +22,12 @@ import Testing
         report(CoreRules.walls(try SourceTree.files()))
     }
 
+    @Test func `the main path of Core names no rule of Consul or Eureka`() throws {
+        let files = try SourceTree.files()
+        #expect(Set(files.map(\.path)).isSuperset(of: CoreRules.mainPath))
+        report(CoreRules.protocols(files))
+    }
+
     @Test func `each suite of Core compiles without the others`() throws {
         try check(Rules.sharing)
     }

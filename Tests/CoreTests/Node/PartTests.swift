@@ -187,7 +187,8 @@ private func leases(slots: UInt32) -> Leases {
         let leases = leases(slots: 2)
         let stored = StoredRecords(
             registry, leases.heartbeats, CheckTable(id: NodeID(1), zone: "sh001", hashSeed: 1),
-            OpenPorts(), CrashReports(), Removals(settings: NodeSettings(), hashSeed: 1))
+            OpenPorts(), CrashReports(), Removals(settings: NodeSettings(), hashSeed: 1),
+            Overrides())
         return RecordSource(
             registry: registry, leases: leases, stored: stored)
     }

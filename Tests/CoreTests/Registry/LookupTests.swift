@@ -192,7 +192,7 @@ import Testing
         #expect(find(from: "10.0.0.1") == "none")
         #expect(find(from: "10.0.0.2") == "sh001/a")
         _ = node.register("a")
-        #expect(find(from: "10.0.0.2") == "none" && node.node.registry.externalIDs.byteCount == 0)
+        #expect(find(from: "10.0.0.2") == "none" && node.node.protocolRules.byteCount == 0)
     }
 
     @Test func `an app is found in its own spelling first, and then in any case`() {

@@ -26,25 +26,25 @@ struct Redating {
         return wall - max(.zero, storeTime - time) - (isOfThisRun ? .zero : 365 * TimeSpan.day)
     }
 
-    /// What was done before the write in this version stays no later than that, even if its own
-    /// version is within the limit.
-    func correct(
-        _ amendment: inout Amendment?, _ actions: inout ActionVersions?, of version: RecordVersion
-    ) {
-        let latest = corrected(version)
-        if let register = amendment?.registerVersion {
-            amendment?.registerVersion = min(corrected(register), latest)
-        }
-        actions = actions?.restamped { min(corrected($0), latest) }
+    /// What was done before a write stays no later than that write's `latest` version, even if its
+    /// own version is within the limit.
+    func corrected(_ amendment: Amendment?, atMost latest: RecordVersion) -> Amendment? {
+        guard var amendment else { return nil }
+        amendment.registerVersion = min(corrected(amendment.registerVersion), latest)
+        return amendment
     }
 
     func corrected(record: Record) -> Record {
         guard record.version > limit, var state = record.state else { return record }
         (state.registered, state.upSince) = (corrected(state.registered), corrected(state.upSince))
         state.servingSince = state.servingSince.map(corrected)
-        correct(&state.amendment, &state.actionVersions, of: record.version)
         var record = record
-        (record.version, record.kind) = (corrected(record.version), .instance(state))
+        record.version = corrected(record.version)
+        state.amendment = corrected(state.amendment, atMost: record.version)
+        state.actionVersions = state.actionVersions?.restamped {
+            min(corrected($0), record.version)
+        }
+        record.kind = .instance(state)
         return record
     }
 }

@@ -15,6 +15,10 @@ extension Outcome {
                 + "node itself may write")
     }
 
+    static var noRoomInMetadata: Outcome {
+        .refused(.invalid, "the metadata leaves no room for a maintenance or override")
+    }
+
     static var changedMeanwhile: Outcome {
         .refused(.overloaded, "another request has changed the instance meanwhile: try again")
     }

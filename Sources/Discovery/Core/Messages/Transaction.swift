@@ -20,10 +20,15 @@ package struct Transaction: Sendable {
             record?.state.map { Declarations($0.content).lifetime == .permanent } ?? false
         }
 
+        /// A machine's check yields to a service that has registered since the check's last
+        /// heartbeat, so that time is never made up.
+        static func timesEachHeartbeat(of key: InstanceKey) -> Bool { key.isOfMachine }
+
         /// The row of a record when this machine's clock shows `time`.
         init(_ record: Record, at time: WallTime, overdueAfter: TimeSpan) {
             let isInTime =
-                record.state != nil && record.age < overdueAfter && !record.key.isOfMachine
+                record.state != nil && record.age < overdueAfter
+                && !Self.timesEachHeartbeat(of: record.key)
             let heard = time - record.age
             var record = record
             record.age = .zero

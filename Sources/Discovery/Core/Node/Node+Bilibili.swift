@@ -16,6 +16,21 @@ extension Node {
         }
     }
 
+    /// A bilibili node passes on its client's request, and not a record.
+    mutating func mergeRelayed(_ registration: Registration, in step: inout Step) -> Outcome {
+        let key = registration.key
+        let record = registration.relayedRecord(held: registry.instance(key), at: step.wall)
+        let merged = merge(record, in: &step)
+        if case .refused(let rejection) = merged { return rejection }
+        // The relaying node does not say when it got the client's heartbeat, so the same version
+        // renews nothing.
+        if case .taken = merged {
+            overruleBilibiliWrite(of: key, in: &step)
+            cluster.replicate([key], from: registration.sender, at: step.now)
+        }
+        return .done()
+    }
+
     /// Called when a write from a bilibili node has been taken.
     mutating func overruleBilibiliWrite(of key: InstanceKey, in step: inout Step) {
         if let slot = registry.find(key) { overrule(slot, in: &step) }

@@ -37,8 +37,8 @@ extension Node {
         var record: Record? { if case .write(let record, _, _, _) = self { record } else { nil } }
     }
 
-    /// What holds of an instance with this content, by its drain, its reports, its machine and its
-    /// copies. Exclusion and weight stay, because a review plans them for a whole app.
+    /// What holds of an instance with this content, by its drain, its reports and the
+    /// `ProtocolRules`. Exclusion and weight stay, because a review plans them for a whole app.
     mutating func conditions(of slot: Slot, with content: InstanceContent, at now: Instant)
         -> Conditions
     {
@@ -48,8 +48,7 @@ extension Node {
         conditions.crash = crashes.reports.shown(of: slot)
         conditions.check = entry?.shownHealth
         conditions.isPastRemoveAfter = entry?.isPastRemoveAfter == true
-        conditions.isSuperseded = registry.isSuperseded(slot)
-        conditions.machine = registry.machine(of: held.key, content)
+        protocolRules.derive(&conditions, of: held.key, content, at: slot, registry)
         conditions.liveness = liveness(of: slot, conditions, at: now)
         return conditions
     }

@@ -9,10 +9,7 @@ extension Node {
         case projections(AppIndex)
         /// The same for an instance whose health has changed.
         case projection(Slot)
-        /// A machine record has come, changed or gone, and has had these contents.
-        case machine(InstanceKey, [InstanceContent], news: Health?)
-        /// An instance that may have a mirrored copy has come, changed or gone, in these forms.
-        case copies([Instance], AppIndex)
+        case dependents(ProtocolRules.Dependents)
     }
 
     mutating func commit(_ change: Change, to slot: Slot, in step: inout Step) {
@@ -32,9 +29,7 @@ extension Node {
             switch consequence {
             case .projections(let app): reissueOutdated(in: app, in: &step)
             case .projection(let slot): apply(.reissue(for: .health), to: slot, in: &step)
-            case .machine(let key, let contents, let news):
-                applyMachineRecord(key, contents, news: news, in: &step)
-            case .copies(let instances, let app): reviewCopies(of: instances, in: app, in: &step)
+            case .dependents(let dependents): refresh(dependents, in: &step)
             }
         }
     }
@@ -55,9 +50,7 @@ extension Node {
         if new.liveness != old.liveness || new.servingSince != old.servingSince {
             noteTrafficChange(of: app, at: step.now)
         }
-        if old.key.isOfMachine {
-            consequences.append(.machine(old.key, [old.content, new.content], news: change.news))
-        }
+        queueServices(of: old, new, news: change.news)
         if new.version != old.version || change.record != nil { queueCopies(of: old, new, in: app) }
     }
 
@@ -81,6 +74,10 @@ extension Node {
             slot, with: new,
             renewed: change.record.map { max(held.renewed, step.wall - $0.age) },
             isStored: isStored, isShown: isShown, isOfReview: change.isOfReview)
+        if case .write(_, let state, _, _) = change {
+            protocolRules.noteWrite(
+                at: slot, in: held.app, from: old, to: state, registry, at: step.wall)
+        }
         step.journal.retiredBytes += old.byteCount
         if change.isOfReview { return }
         reviews.noteChange(of: slot, in: held.app, at: step.now)
@@ -139,7 +136,7 @@ extension Node {
             servingSince: statedStart(of: state, in: step) ?? state.upSince, version: record.version
         )
         draft.conditions.isDrained = registry.traffic.rules.isDrained(record.key)
-        draft.conditions.machine = registry.machine(of: record.key, spec.content)
+        protocolRules.derive(&draft.conditions, of: record.key, spec.content, at: nil, registry)
         draft.conditions.exclusion = registry.exclusion(of: record.key, spec.content, in: app)
         draft.conditions.awaitsTraffic = !draft.conditions.isEmpty && awaitsTraffic(draft)
         draft.conditions.weight = provisionalWeight(of: draft, in: app, step)
@@ -149,13 +146,9 @@ extension Node {
         reviews.noteChange(of: slot, in: app, at: step.now)
         if registry.apps[Int(app)].states.total == 1 { emptiedApps.remove(record.key.app) }
         registry.setAmendment(state.amendment, of: slot)
-        registry.setActionVersions(state.actionVersions, of: slot)
-        registry.indexIDs(of: slot, from: nil, to: spec.content, at: step.wall)
-        if record.key.isOfMachine {
-            let news = Health(writeOf: record.version, at: record.origin)
-            consequences.append(.machine(record.key, [spec.content], news: news))
-            commitConsequences(in: &step)
-        }
+        protocolRules.noteWrite(at: slot, in: app, from: nil, to: state, registry, at: step.wall)
+        queueServices(of: registry[slot], news: Health(writeOf: record.version, at: record.origin))
+        commitConsequences(in: &step)
         return slot
     }
 
@@ -168,8 +161,8 @@ extension Node {
         let (old, app) = (registry[slot], registry.app(of: slot))
         let isLasting = isLasting || leases.isPermanent(slot)
         if leases[slot].uncounted == nil { successors.noteDeparture(of: old.key, at: step.moment) }
-        registry.indexIDs(of: slot, from: old.content, to: nil, at: step.wall)
         registry.remove(slot)
+        protocolRules.noteWrite(at: slot, in: app, from: old, to: nil, registry, at: step.wall)
         reviews.noteChange(of: slot, in: app, at: step.now)
         step.journal.retiredBytes += old.byteCount
         leases.end(slot)
@@ -185,16 +178,13 @@ extension Node {
         }
         queueCopies(of: old, in: app)
         commitConsequences(in: &step)
-        if registry.apps[Int(app)].states.total == 0, !old.key.isOfMachine {
+        if registry.apps[Int(app)].states.total == 0 {
             emptiedApps.insert(old.key.app, at: step.now)
         }
         publish(app, version: cancelled, in: &step)
         watches.prune(app, &registry)
-        if old.key.isOfMachine {
-            let news = Health(writeOf: cancelled ?? old.version, at: [])
-            consequences.append(.machine(old.key, [old.content], news: news))
-            commitConsequences(in: &step)
-        }
+        queueServices(of: old, news: Health(writeOf: cancelled ?? old.version, at: []))
+        commitConsequences(in: &step)
     }
 
     /// Lets all know that an app has changed. `version`: that of the write that changed it; nil if
@@ -216,52 +206,5 @@ extension Node {
     /// The members of the cluster are the instances of one app.
     mutating func noteChange(of app: AppIndex) {
         if registry.apps[Int(app)].key == watches.nodesAppKey { cluster.noteMembersChanged() }
-    }
-
-    /// Gives an instance another version, and replicates it as if a client had written it.
-    mutating func restamp(_ slot: Slot, to version: RecordVersion, in step: inout Step) {
-        var amendment = registry.amendments[slot]
-        amendment?.registerVersion = version
-        let actions = registry.actionLog(of: slot).versions.restamped { min($0, version) }
-        registry.setAmendment(amendment, of: slot)
-        registry.setActionVersions(actions, of: slot)
-        commit(.version(version), to: slot, in: &step)
-        cluster.replicate([registry[slot].key], at: step.now)
-    }
-
-    mutating func redate(_ redating: Redating, in step: inout Step) {
-        let (limit, now) = (redating.limit, step.now)
-        watches.clamp(&registry, to: step.wall)
-        removals.restamp(redating.corrected, records: redating.corrected(record:))
-        cluster.replicate(registry.traffic.rules.restamp(after: limit, redating.corrected), at: now)
-        reviews.addAll()
-        for slot in registry.allSlots
-        where registry[slot].version > limit || registry[slot].servingSince > limit.time {
-            var amendment = registry.amendments[slot]
-            var actions: ActionVersions? = registry.actionLog(of: slot).versions
-            redating.correct(&amendment, &actions, of: registry[slot].version)
-            registry.setAmendment(amendment, of: slot)
-            registry.setActionVersions(actions, of: slot)
-            commit(.redated(redating), to: slot, in: &step)
-            cluster.replicate([registry[slot].key], at: now)
-        }
-    }
-}
-
-extension Step {
-    /// Warns of what a client has probably not meant.
-    mutating func logSlips(of instance: Instance) {
-        let key = instance.key
-        func look(at text: ArraySlice<UInt8>, _ field: String) {
-            if text.isPadded { log(.padded(key, field: field), about: key.app, cause: field) }
-        }
-        look(at: key.packed[key.env.range], "env")
-        look(at: key.packed[key.appid.range], "appid")
-        look(at: key.packed[key.zone.range], "zone")
-        look(at: key.packed[key.hostname.range], "hostname")
-        look(at: instance.content.programVersion, "version")
-        look(at: instance.content.value(for: InstanceContent.versionKey) ?? [], "version")
-        guard let weight = instance.shown.invalidWeight else { return }
-        log(.invalidWeight(key, weight), throttledAs: "weight")
     }
 }

@@ -17,8 +17,7 @@ extension Node {
             guard let slot = registry.find(edit.key) else { return .notFound() }
             if let rejection = asEdit(&edit, of: slot) { return rejection }
             var state = state(of: edit, at: step.wall)
-            let actions = actionLog(of: edit.key, slot, at: step.now)
-            _ = keepActions(actions, in: &state, of: edit, version: step.version)
+            _ = complete(&state, of: edit, at: slot, version: step.version, now: step.now)
             let old = registry[slot]
             return .examined(
                 .edit(

@@ -31,7 +31,7 @@ extension Node {
             case .replicatePort(let slot):
                 cluster.replicateToCheckers(slot, at: step.now)
             case .reviewMachine(let slot, let since):
-                removeIfLeftBehind(slot, since: since, in: &step)
+                followTimeout(of: slot, since: since, in: &step)
             case .remove(let slot, let reason): deregister(slot, because: reason, in: &step)
             }
         }
@@ -55,7 +55,7 @@ extension Node {
         carryOutCheckActions(in: &step)
         checks.reviewTimeouts(registry, leases, in: &step)
         carryOutCheckActions(in: &step)
-        for slot in checks.takeNewlyFailed() { removeIfSucceeded(slot, in: &step) }
+        for slot in checks.takeNewlyFailed() { followFailure(of: slot, in: &step) }
     }
 
     /// An indirect check asks only the nodes of the instance's zone, but a client may have failed

@@ -24,15 +24,9 @@ extension Node {
     {
         let (key, age) = (registration.key, registration.age)
         let time = step.wall - age
-        let byID = cancelByID(of: key, registration.content, at: step.now)
-        if isOvertaken(key, age: age, in: &step) || byID?.version.time ?? .min > time {
-            return false
-        }
-        registration.replaces.removeAll { registry.instance($0)?.registered ?? .min > time }
-        for other in [key] + registration.replaces + registration.follows {
-            let actions = actionLog(of: other, registry.find(other), at: step.now)
-            if actions.versions.maintenance.time > time { registration.endsMaintenance = false }
-        }
+        let cancelled = indirectDeregistration(of: registration, at: step.now)
+        if isOvertaken(key, age: age, in: &step) || cancelled?.time ?? .min > time { return false }
+        dropOvertaken(from: &registration, at: time, now: step.now)
         return true
     }
 }

@@ -238,26 +238,6 @@ extension Node {
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         return nil
     }
-
-    private mutating func mergeAndPassOn(_ record: Record, from sender: Sender, in step: inout Step)
-        -> Merged
-    {
-        let merged = merge(record, in: &step)
-        switch merged {
-        case .taken:
-            let priority: Outbox.Priority = record.state == nil ? .withdrawal : .registration
-            cluster.replicate([record.key], as: priority, from: sender, at: step.now)
-        case .same where record.kind != .evicted:
-            // If this node knows the record from anti-entropy, its zone has not got it yet.
-            cluster.replicate([record.key], from: sender, at: step.now)
-            // The record also has the age of the last heartbeat, which may be a later one.
-            if record.state != nil, !record.isAgeEstimated, let slot = registry.find(record.key) {
-                noteHeartbeat(of: slot, by: .record, age: record.age, from: sender, in: &step)
-            }
-        case .same, .stale, .refused: break
-        }
-        return merged
-    }
 }
 
 extension Changes {

@@ -1,21 +1,31 @@
-/// Stores a newer version of an instance, from a client, a peer or the store, and puts what it
-/// declares into effect.
+/// An instance in a newer version, from a client, a peer or the store.
+struct VersionedWrite {
+    let record: Record
+    let state: Record.State
+    let spec: InstanceSpec
+    /// What the write shows of the provider.
+    let call: LastCall
+}
+
+extension VersionedWrite {
+    init(_ record: Record, _ state: Record.State, _ settings: NodeSettings) {
+        let spec = settings.spec(of: record.key, state)
+        self.init(record: record, state: state, spec: spec, call: LastCall(in: record))
+    }
+}
+
+/// Stores a write, and puts what it declares into effect.
 extension Node {
-    /// Returns a rejection if a limit is reached. `call`: what the write shows of the provider.
-    mutating func put(
-        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ call: LastCall,
-        in step: inout Step
-    ) -> Outcome? {
-        guard let slot = registry.find(record.key) else {
-            return add(record, state, spec, call, in: &step)
-        }
-        if spec.content.packed.count > registry[slot].content.packed.count,
-            let rejection = rejectForMemory(record.key.app, in: &step)
+    /// Returns a rejection if a limit is reached.
+    mutating func put(_ write: VersionedWrite, in step: inout Step) -> Outcome? {
+        guard let slot = registry.find(write.record.key) else { return add(write, in: &step) }
+        if write.spec.content.packed.count > registry[slot].content.packed.count,
+            let rejection = rejectForMemory(write.record.key.app, in: &step)
         {
             return rejection
         }
-        replace(slot, record, state, spec, in: &step)
-        noteLastCall(call, of: slot, in: &step)
+        replace(slot, by: write, in: &step)
+        noteLastCall(write.call, of: slot, in: &step)
         placeLease(of: slot)
         // A peer that has restarted registers the same content in a newer version. Consumers see
         // no change, but this node may call it again at once.
@@ -23,11 +33,8 @@ extension Node {
         return nil
     }
 
-    private mutating func add(
-        _ record: Record, _ state: Record.State, _ spec: InstanceSpec, _ call: LastCall,
-        in step: inout Step
-    ) -> Outcome? {
-        let key = record.key
+    private mutating func add(_ write: VersionedWrite, in step: inout Step) -> Outcome? {
+        let (record, state, spec, key) = (write.record, write.state, write.spec, write.record.key)
         let packed = key.packed.span
         let appKey = packed.extracting(key.application.range)
         let zone = packed.extracting(key.zone.range)
@@ -45,7 +52,7 @@ extension Node {
             noteEndOfPermanence(of: key, until: cancel.version, age: cancel.age, at: step.now)
         }
         removals.forget(key)
-        noteLastCall(call, of: slot, in: &step)
+        noteLastCall(write.call, of: slot, in: &step)
         placeLease(of: slot)
         if !spec.declaresNothing {
             checks.update(slot, key, spec.declared, state, isNewProcess: false, in: &step)
@@ -65,10 +72,8 @@ extension Node {
     }
 
     /// Takes the write for no heartbeat.
-    mutating func replace(
-        _ slot: Slot, _ record: Record, _ state: Record.State, _ spec: InstanceSpec,
-        in step: inout Step
-    ) {
+    mutating func replace(_ slot: Slot, by write: VersionedWrite, in step: inout Step) {
+        let (record, state, spec) = (write.record, write.state, write.spec)
         let old = registry[slot]
         let (before, declared) = (old.declared, spec.declared)
         let start = servingSince(of: old, after: record, state, in: step)
@@ -101,50 +106,13 @@ extension Node {
         }
         checks.update(slot, old.key, declared, state, isNewProcess: isNewProcess, in: &step)
         carryOutCheckActions(in: &step)
-        registry.indexIDs(of: slot, from: old.content, to: spec.content, at: step.wall)
         // As an update, the write would lose against the tombstone of the permanent instance.
         registry.setAmendment(endsPermanence ? nil : state.amendment, of: slot)
-        registry.setActionVersions(state.actionVersions, of: slot)
         commit(.write(record, state, spec, servingSince: start), to: slot, in: &step)
         if isNewProcess { noteRegistration(of: slot, in: step) }
         guard hasNewLease || hasNewChecks else { return }
         if let crash { carryOver(crash, to: slot, in: &step) }
         if declared.lifetime == .permanent { hold(nil, on: slot, in: &step) }
         regrade(slot, in: &step)
-    }
-
-    // MARK: Limits
-
-    /// What counts towards `NodeSettings.instanceBytesMax`.
-    var instanceBytes: Int {
-        registry.byteCount + registry.populatedCount * App.byteCount + checks.declaredBytes
-            + registry.externalIDs.byteCount + registry.machines.byteCount
-    }
-
-    /// Once the instances take all the memory that they may, nothing is added and nothing grows.
-    /// Renewals still work. A load test leaves the last quarter to the other envs.
-    mutating func rejectForMemory(_ app: @autoclosure () -> AppKey, in step: inout Step) -> Outcome?
-    {
-        let (byteCount, bytesMax) = (instanceBytes, settings.instanceBytesMax)
-        if byteCount < bytesMax / 4 * 3 { return nil }
-        if byteCount < bytesMax, !app().isOfLoadTest { return nil }
-        step.journal.statistics.refusedForMemory += 1
-        let limit = "\(bytesMax >> 20) MB, half of limits.memory_megabytes"
-        let message =
-            byteCount < bytesMax
-            ? "a load test may fill only three quarters of the memory for instances: \(limit)"
-            : "the instances on this node take all the memory that they may: \(limit)"
-        return .refused(.overloaded, message)
-    }
-
-    /// `app`: that of a new instance, if the registry knows it.
-    private func rejectForZones(in app: AppIndex?, zone: Span<UInt8>) -> Outcome? {
-        guard let app, registry.apps[Int(app)].zones.count >= NodeSettings.zonesPerAppMax,
-            registry.apps[Int(app)].zoneIndex(zone) == nil
-        else { return nil }
-        return .refused(
-            .invalid,
-            "an application may be in at most \(NodeSettings.zonesPerAppMax) zones: use the name "
-                + "of the data centre as zone")
     }
 }

@@ -23,7 +23,7 @@ extension Node {
         guard watches.readiness.isRefilling else { return false }
         let env = key.packed.copy(key.env)
         for id in ExternalIDs(content)?.ids ?? [] {
-            let subject = registry.externalIDs.subject(env: env.span, id: id.span)
+            let subject = protocolRules.ids.subject(env: env.span, id: id.span)
             watches.readiness.shortApps.noteRegistration(ofID: subject, in: key.app)
         }
         return watches.readiness.isProtected || watches.readiness.shortApps.hasHeard(of: key.app)

@@ -28,7 +28,7 @@ extension Node {
                 + watches.byteCount
                 + registry.amendments.count * 250 + removals.byteCount
                 + successors.byteCount + checks.byteCount + openPorts.byteCount
-                + registry.externalIDs.byteCount + cluster.byteCount + leases.overdue.byteCount
+                + protocolRules.byteCount + cluster.byteCount + leases.overdue.byteCount
                 + registry.deltaLogCount * DeltaLog.entryBytes + registry.changeLog.byteCount
         }
     }

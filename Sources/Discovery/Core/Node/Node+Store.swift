@@ -38,22 +38,6 @@ extension Node {
         mutating get { store.storage(lastUnstored: cluster.lastUnstoredWrite) }
     }
 
-    /// Replicates a client's write, and responds once it is safe. `lasting`: the keys that no
-    /// heartbeat would bring back after a crash, so they have to be on the disk or at a peer.
-    mutating func acknowledge(
-        _ keys: [InstanceKey], as priority: Outbox.Priority, lasting: [InstanceKey],
-        isFound: Bool = true, for id: RequestID, in step: inout Step
-    ) {
-        let storage = lasting.isEmpty ? .needless : self.storage
-        let write = AckTracker.Write(request: id, storage: storage, isFound: isFound)
-        let waiting = cluster.replicate(keys, as: priority, for: write, in: &step)
-        if storage != .needless { store.append(urgent: lasting, waiting: waiting, since: step.now) }
-    }
-
-    mutating func isPermanent(_ key: InstanceKey) -> Bool {
-        !leases.permanents.isEmpty && registry.find(key).map { leases.isPermanent($0) } == true
-    }
-
     /// A clock that was ahead must not leave a time in the future.
     mutating func forgottenUntil(in step: borrowing Step) -> RecordVersion {
         min(removals.forgottenUntil, step.version)

@@ -14,6 +14,7 @@ package struct Node {
     /// Empty between commits.
     var consequences = Queue<Consequence>()
     var bilibili = BilibiliPeers()
+    var protocolRules: ProtocolRules
     var leases: Leases
     var successors: SuccessorDetector
     var pauses: PauseDetector
@@ -62,9 +63,9 @@ package struct Node {
             hashSeed: seed, buckets: settings.cluster.buckets, nodeID: run ?? id.rawValue,
             makeAttachment: makeAttachment)
         registry.traffic.format = scheduleFormat
-        registry.addressesOverlap = settings.addressesOverlap
         if settings.hasStore { registry.trackChanges() }
         removals = Removals(settings: settings, hashSeed: seed)
+        protocolRules = ProtocolRules(settings: settings, hashSeed: seed)
         leases = Leases(settings: settings, now: now)
         successors = SuccessorDetector(settings: settings, hashSeed: seed)
         pauses = PauseDetector(lease: settings.lease, now: now)
@@ -267,6 +268,7 @@ package struct Node {
         RecordSource(
             registry: registry, leases: leases,
             stored: StoredRecords(
-                registry, leases.heartbeats, checks.entries, openPorts, crashes.reports, removals))
+                registry, leases.heartbeats, checks.entries, openPorts, crashes.reports, removals,
+                protocolRules.overrides))
     }
 }

@@ -88,3 +88,21 @@ extension Health {
         self.init(.passing, reason: .none, observer: origin, since: version)
     }
 }
+
+extension Step {
+    /// Warns of what a client has probably not meant.
+    mutating func logSlips(of instance: Instance) {
+        let key = instance.key
+        func look(at text: ArraySlice<UInt8>, _ field: String) {
+            if text.isPadded { log(.padded(key, field: field), about: key.app, cause: field) }
+        }
+        look(at: key.packed[key.env.range], "env")
+        look(at: key.packed[key.appid.range], "appid")
+        look(at: key.packed[key.zone.range], "zone")
+        look(at: key.packed[key.hostname.range], "hostname")
+        look(at: instance.content.programVersion, "version")
+        look(at: instance.content.value(for: InstanceContent.versionKey) ?? [], "version")
+        guard let weight = instance.shown.invalidWeight else { return }
+        log(.invalidWeight(key, weight), throttledAs: "weight")
+    }
+}

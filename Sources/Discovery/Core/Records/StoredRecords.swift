@@ -6,7 +6,7 @@ struct StoredRecords: Sendable {
     let slots: [Registry.Entry]
     let origins: Origins
     let amendments: [Slot: Amendment]
-    let actionVersions: [Slot: ActionVersions]
+    let overrides: Overrides
     let rules: RuleTable
     let heartbeats: Heartbeats
     let checks: CheckTable
@@ -17,10 +17,11 @@ struct StoredRecords: Sendable {
     @inline(__always)
     init(
         _ registry: borrowing Registry, _ heartbeats: Heartbeats, _ checks: CheckTable,
-        _ openPorts: OpenPorts, _ crashReports: CrashReports, _ removals: Removals
+        _ openPorts: OpenPorts, _ crashReports: CrashReports, _ removals: Removals,
+        _ overrides: Overrides
     ) {
         (slots, origins, rules) = (registry.slots, registry.origins, registry.traffic.rules)
-        (amendments, actionVersions) = (registry.amendments, registry.actionVersions)
+        (amendments, self.overrides) = (registry.amendments, overrides)
         (self.heartbeats, self.checks) = (heartbeats, checks)
         (self.openPorts, self.crashReports, self.removals) = (openPorts, crashReports, removals)
     }
@@ -32,11 +33,7 @@ struct StoredRecords: Sendable {
         var state = Record.State(projecting: instance, hasOtherUp: hasOtherUp)
         checks.entry(of: slot)?.complete(&state, at: now)
         state.amendment = amendments.isEmpty ? nil : amendments[slot]
-        state.actionVersions = ActionVersions()
-        if !actionVersions.isEmpty, let versions = actionVersions[slot] {
-            state.actionVersions = versions
-            state.actionVersions?.isClientWaiting = instance.actions.isClientWaiting
-        }
+        state.actionVersions = overrides.versions(of: instance, at: slot)
         state.openPort = openPorts[slot]
         state.heartbeatAges = heartbeats.checkAges(of: slot, at: now)
         // A node that adds the instance from this record would show the crash without a probe.

@@ -18,7 +18,6 @@ struct App {
     private(set) var instanceCount = 0
     /// Unlisted instances are in no zone, but only here.
     var unlisted: [InstanceKey: Instance] = [:]
-    var providers: ProviderIndex?
     /// The states of all instances, unlisted instances included, but not of superseded instances.
     var states = StateCounts()
     /// The exclusive or of the `contentHash` of every instance in `zones`.

@@ -1,10 +1,5 @@
 extension Registry {
-    subscript(slot: Slot) -> Instance {
-        guard let instance = slots[Int(slot)].instance else {
-            preconditionFailure("the slot is vacant")
-        }
-        return instance
-    }
+    subscript(slot: Slot) -> Instance { slots[slot] }
 
     func isVacant(_ app: AppIndex) -> Bool {
         let key = apps[Int(app)].key.packed

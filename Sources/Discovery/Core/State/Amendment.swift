@@ -56,3 +56,8 @@ extension Record {
         return rebased
     }
 }
+
+extension [InstanceContent.Entry] {
+    /// The keys that an amendment names. Maintenances and overrides have versions of their own.
+    var amendedKeys: [[UInt8]] { filter { OperatorActions.Kind($0) == nil }.map(\.key) }
+}

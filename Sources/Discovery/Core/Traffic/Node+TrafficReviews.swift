@@ -223,6 +223,7 @@ extension Node {
     }
 
     package func trafficRules(of app: AppKey? = nil, at now: Moment) -> TrafficListing {
-        registry.trafficListing(of: app, at: now)
+        let maintenances = protocolRules.machines.maintenances(of: app, registry)
+        return registry.trafficListing(of: app, maintenances: maintenances, at: now)
     }
 }

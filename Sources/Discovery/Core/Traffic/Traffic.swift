@@ -103,7 +103,9 @@ struct Traffic {
 
 extension Registry {
     /// `key`: nil for all traffic rules.
-    func trafficListing(of key: AppKey?, at moment: Moment) -> TrafficListing {
+    func trafficListing(of key: AppKey?, maintenances: [MachineMaintenance], at moment: Moment)
+        -> TrafficListing
+    {
         let app = key.flatMap { findApp($0.packed.span) }.map { apps[Int($0)] }
         let scope: TrafficListing.Scope =
             key.map { .app($0, app?.zones ?? [], exemptions: app?.exemptions ?? []) }
@@ -115,7 +117,7 @@ extension Registry {
             rules: traffic.rules, scope: scope, moment: moment, spilling: spilling,
             splitProblems: traffic.splitProblems, files: traffic.files,
             names: traffic.files.isEmpty ? nil : KnownNames(census),
-            maintenances: maintenances(of: key))
+            maintenances: maintenances)
     }
 
     var trafficFigures: TrafficFigures {

@@ -55,6 +55,7 @@ struct EmptiedApps {
 
     /// The limit is enforced for many apps at once, because that takes a pass over all of them.
     mutating func insert(_ app: AppKey, at now: Instant) {
+        if MachineRecords.isRecord(app.packed.span) { return }
         since[app] = now
         guard since.count > Self.countMax + Self.countMax / 4 else { return }
         let (apps, old) = (all(at: now), exchange(&since, with: [:]))

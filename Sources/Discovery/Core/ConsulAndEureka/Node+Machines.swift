@@ -1,15 +1,17 @@
 /// Gives the services of a machine the condition that its records say; see `MachineRecords`.
 extension Node {
-    /// See `Consequence.machine`.
+    /// A record has come, changed or gone, and has had these contents.
     mutating func applyMachineRecord(
         _ key: InstanceKey, _ contents: [InstanceContent], news: Health?, in step: inout Step
     ) {
         let env = key.packed.copy(key.env)
         for host in contents.flatMap({ ExternalIDs($0)?.hosts ?? [] }) {
-            for slot in registry.machines.services(of: host, env: env) {
+            for slot in protocolRules.machines.services(of: host, env: env) {
                 let held = registry[slot]
                 if let news {
-                    step.record(registry.machine(of: held.key, held.content), of: held, from: news)
+                    let records = protocolRules.machines.records(
+                        for: held.key, held.content, registry)
+                    step.record(records, of: held, from: news)
                 }
                 refresh(slot, in: &step)
             }
@@ -38,47 +40,29 @@ extension Node {
         }
     }
 
-    /// Called for each registration, also a peer's, because the two signs of a move may arrive at
-    /// different nodes. Under ACLs, any team could name another's host and port.
-    mutating func removeMovedServices(
-        shownBy key: InstanceKey, _ content: InstanceContent, in step: inout Step
-    ) {
-        guard content.hasReservedKey, !settings.isolatesApps, let slot = registry.find(key) else {
-            return
-        }
-        for moved in registry.movedServices(shownBy: slot)
-        where checks.entries.entry(of: moved)?.hasShortTTL != true {
-            step.log(.removed(registry[moved].key))
-            deregister(moved, because: "it has moved, and another app has its address", in: &step)
-        }
-    }
-
     /// The services that the machine of a record has registered itself. Any team can name its
     /// address, and through a catalog the machine too, so under ACLs the source has to be the same.
     private func ownServices(ofRecord slot: Slot) -> [Instance] {
         let (record, source) = (registry[slot], checks.source(of: slot))
-        guard let host = ExternalIDs(record.content)?.machine else { return [] }
-        return registry.machines.services(of: host, env: record.key.packed.copy(record.key.env))
+        let host = ExternalIDs(record.content)?.machine
+        return protocolRules.machines.services(under: record, registry)
             .filter {
                 !settings.isolatesApps || (source.isKnown && checks.source(of: $0) == source)
             }
             .map { registry[$0] }
-            .filter { service in
-                ExternalIDs(service.content)?.machine == host
-                    && service.conditions.machine?.records.contains { $0 === record } == true
-            }
+            .filter { ExternalIDs($0.content)?.machine == host }
     }
 
     /// The name of a node stands for the address of its machine. Once the node has gone, it finds
     /// only the instances that have it as their alias: any client can write one.
-    mutating func lookUp(
-        machine name: [UInt8], env: [UInt8], _ result: inout LookupResult,
+    mutating func findMachine(
+        _ name: [UInt8], env: [UInt8], _ result: inout LookupResult,
         _ admits: (AppKey) -> Bool
     ) {
         let node = registry.slots(of: name, in: watches.nodesAppKey).first
         let address = node.flatMap { registry[$0].content.unpacked.addrs.first }
         let host = address.flatMap { URLParts($0)?.host } ?? name[...]
-        let machines = registry.machines
+        let machines = protocolRules.machines
         result.machine = Array(host)
         let slots =
             machines.services(of: host, env: env) + machines.records(of: host, env: env)

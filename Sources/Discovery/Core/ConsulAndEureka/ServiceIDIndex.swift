@@ -1,10 +1,10 @@
 /// Finds instances by their `ExternalIDs`. Those are in the metadata, so every node builds the same
 /// index.
-struct ExternalIDIndex {
+struct ServiceIDIndex {
     private static let removalsMax = 32_768
 
     private let hash: ByteHash
-    /// By the hash of an env and an ID, with a host or without, and by `endpoint`. Never walked.
+    /// By the hash of an env and an ID, with a host or without. Never walked.
     private var table: [UInt64: [Slot]] = [:]
     /// When a name lost an instance. The older half is dropped at once.
     private var removals: (newer: [UInt64: WallTime], older: [UInt64: WallTime]) = ([:], [:])
@@ -20,15 +20,6 @@ struct ExternalIDIndex {
 
     func name(_ subject: UInt64, host: Span<UInt8>, rank: Int) -> UInt64 {
         ByteHash.join(ByteHash.join(subject, UInt64(rank)), hash.wide(host))
-    }
-
-    /// The name of the host and port of a service. Each zone may have a private network of its own.
-    func endpoint(of key: InstanceKey, _ content: InstanceContent) -> UInt64? {
-        guard let address = content.addresses.first, let url = URLParts(address) else { return nil }
-        let packed = key.packed.span
-        let zone = subject(
-            env: packed.extracting(key.env.range), id: packed.extracting(key.zone.range))
-        return name(zone, host: url.host.span, rank: Int(url.port))
     }
 
     func slots(of name: UInt64) -> [Slot] { table[name] ?? [] }
@@ -79,9 +70,6 @@ struct ExternalIDIndex {
             for (rank, host) in ids.hosts.enumerated() {
                 names.append((subject, name(subject, host: host.span, rank: rank)))
             }
-        }
-        if let own = names.first, let endpoint = endpoint(of: key, content) {
-            names.append((own.subject, endpoint))
         }
         return names
     }

@@ -1,3 +1,4 @@
+/// An update: a new status or new metadata for instances that are registered.
 extension Node {
     /// All or nothing: looks everything up and makes every new content before it stores anything.
     /// Returns the cost, as the number of bytes that could have been copied meanwhile.
@@ -87,8 +88,7 @@ extension Node {
                 content: content, status: change.status ?? old.ownStatus,
                 registered: old.registered, upSince: old.upSince)
             let version = step.nextVersion(after: old.version)
-            if request.sender.isClient, !giveActions(change, at: slot, version: version, to: &state)
-            {
+            if request.sender.isClient, !complete(&state, of: change, at: slot, version: version) {
                 return .invalid("metadata leaves no room for operator actions")
             }
             let spec = settings.spec(of: old.key, state)
@@ -141,9 +141,11 @@ extension Node {
         }
         record.origin = request.sender.isClient ? own.origin : []
         if !request.sender.isClient {
-            _ = addMissedActions(to: &record, &state, slot, at: step.now)
+            _ = complete(&record, &state, at: slot, now: step.now)
         }
-        replace(slot, record, state, plan.spec, in: &step)
+        let write = VersionedWrite(
+            record: record, state: state, spec: plan.spec, call: LastCall(in: record))
+        replace(slot, by: write, in: &step)
         if let check = request.check { noteHeartbeat(of: slot, check: Int(check), in: &step) }
         return old.key
     }
@@ -176,9 +178,9 @@ extension SetRequest.Metadata {
     fileprivate func keys(changedIn content: InstanceContent) -> [[UInt8]] {
         switch self {
         case .unchanged: []
-        case .merged(let entries): entries.filter { OperatorActions.Kind($0) == nil }.map(\.key)
+        case .merged(let entries): entries.amendedKeys
         case .cleared:
-            content.unpacked.metadata.filter { OperatorActions.Kind($0) == nil }.map(\.key)
+            content.unpacked.metadata.amendedKeys
         }
     }
 }

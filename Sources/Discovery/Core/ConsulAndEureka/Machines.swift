@@ -1,5 +1,5 @@
 /// Finds the services and the records of a machine, by the hosts of their `ExternalIDs`.
-struct MachineIndex {
+struct Machines {
     private let hash: ByteHash
     /// By the hash of an env and a host. Never walked.
     private var services: [UInt64: Set<Slot>] = [:]
@@ -11,8 +11,6 @@ struct MachineIndex {
     init(hashSeed: UInt64) { hash = ByteHash(seed: hashSeed) }
 
     var byteCount: Int { entryCount * 100 }
-    @inline(__always)
-    var hasRecords: Bool { !records.isEmpty }
 
     /// The services in all zones, sorted.
     func services(of host: ArraySlice<UInt8>, env: [UInt8]) -> [Slot] {
@@ -64,19 +62,23 @@ struct MachineIndex {
     }
 }
 
-extension Registry {
+extension Machines {
     /// The records that apply to an instance; nil if there are none.
     @inline(__always)
-    func machine(of key: InstanceKey, _ content: InstanceContent) -> MachineRecords? {
-        machines.hasRecords ? findMachine(of: key, content) : nil
+    func records(for key: InstanceKey, _ content: InstanceContent, _ registry: Registry)
+        -> MachineRecords?
+    {
+        records.isEmpty ? nil : findRecords(for: key, content, registry.slots)
     }
 
-    private func findMachine(of key: InstanceKey, _ content: InstanceContent) -> MachineRecords? {
+    private func findRecords(
+        for key: InstanceKey, _ content: InstanceContent, _ slots: [Registry.Entry]
+    ) -> MachineRecords? {
         guard content.hasReservedKey, !key.isOfMachine, let ids = ExternalIDs(content) else {
             return nil
         }
         let (env, zone) = (key.packed.copy(key.env), key.packed[key.zone.range])
-        let records = ids.hosts.flatMap { machines.records(of: $0, env: env) }.map { self[$0] }
+        let records = ids.hosts.flatMap { self.records(of: $0, env: env) }.map { slots[$0] }
             .filter { $0.key.packed[$0.key.zone.range] == zone }
             .sorted { $0.key.packed.precedes($1.key.packed) }
         if records.count <= MachineRecords.recordsMax {
@@ -85,5 +87,41 @@ extension Registry {
         // Nodes that could not talk have let too many in. None that keeps traffic out is dropped.
         let ranked = records.filter { $0.status != .up } + records.filter { $0.status == .up }
         return MachineRecords(records: Array(ranked.prefix(MachineRecords.recordsMax)))
+    }
+
+    /// The services that a record applies to.
+    func services(under record: Instance, _ registry: Registry) -> [Slot] {
+        guard let host = ExternalIDs(record.content)?.machine else { return [] }
+        return services(of: host, env: record.key.packed.copy(record.key.env)).filter {
+            registry[$0].conditions.machine?.records.contains { $0 === record } == true
+        }
+    }
+
+    /// `app`: only those that keep an instance of this app out.
+    func maintenances(of app: AppKey?, _ registry: Registry) -> [MachineMaintenance] {
+        if records.isEmpty { return [] }
+        let envs =
+            app.map { [$0.packed.copy($0.env)] }
+            ?? Array(Set(registry.census.counts.keys.map(\.env)))
+        return envs.flatMap(registry.maintenanceRecords(in:)).compactMap { record in
+            guard let host = ExternalIDs(record.content)?.machine else { return nil }
+            let services = services(under: record, registry).map { registry[$0] }
+                .filter { app == nil || $0.key.app == app }
+            if app != nil, services.isEmpty { return nil }
+            return MachineMaintenance(record: record, machine: Array(host), services: services)
+        }.sorted { $0.record.key.packed.precedes($1.record.key.packed) }
+    }
+}
+
+extension Registry {
+    fileprivate func maintenanceRecords(in env: [UInt8]) -> [Instance] {
+        guard let key = AppKey(env: env, appid: MachineRecords.appID),
+            let app = findApp(key.packed.span).map({ apps[Int($0)] }),
+            app.states[.serving] < app.states.total
+        else { return [] }
+        let prefix = Array("\(MachineRecords.maintenanceID)@".utf8)
+        return app.zones.lazy.flatMap(\.members).map(\.instance).filter {
+            $0.ownStatus != .up && $0.key.packed[$0.key.hostname.range].starts(with: prefix)
+        }
     }
 }

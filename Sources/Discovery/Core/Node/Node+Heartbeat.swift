@@ -1,4 +1,4 @@
-/// Renewals, and the evictions that follow without them.
+/// A heartbeat, from the client's request to the peers: it renews a lease, and is passed on.
 extension Node {
     /// The hot path.
     mutating func renew(_ key: Span<UInt8>, _ renewal: Renewal, in step: inout Step) -> Outcome {
@@ -36,29 +36,6 @@ extension Node {
         return .renewed(registry[slot], renewed: step.wall)
     }
 
-    mutating func findPredecessors(of slot: Slot, in step: inout Step) {
-        successors.noteRenewal(
-            of: slot, registry, &leases, hasUnreachablePeer: cluster.hasUnreachablePeer, in: &step)
-    }
-
-    /// Gives the lease the zone whose link its heartbeats depend on, for its horizon and for
-    /// self-preservation: the zone of the record's origin, if that is another zone than this
-    /// node's. Otherwise only the way from the zone where the instance is listed can break. The
-    /// origin of an update says nothing, because an operator may act in any zone.
-    mutating func placeLease(of slot: Slot) {
-        guard cluster.hasOtherZone, registry.amendments[slot] == nil,
-            case let held = registry[slot],
-            let origin = cluster.zone(ofOrigin: registry.origins[held.origin])
-        else { return }
-        let zone =
-            origin == settings.zone ? held.key.packed.copy(held.key.zone) : Array(origin.utf8)
-        leases.move(slot, of: held.key, to: zone.span)
-    }
-
-    mutating func noteHorizons(at now: Instant) {
-        leases.stability.noteHorizons(cluster.horizons(at: now))
-    }
-
     /// Takes a heartbeat that was sent `age` ago, and passes it on if it is news.
     @inline(__always)
     mutating func noteHeartbeat(
@@ -83,9 +60,10 @@ extension Node {
         let (age, known) = (call.age, leases.heartbeats.age(of: slot, at: step.now))
         if age < known {
             registry.renew(slot, wall: step.wall - age)
-            // The store has the time of a heartbeat that was this old, or that is a machine's.
+            // The store has the time of a heartbeat that was this old.
             if known >= settings.overdueAfter || leases.isOverdue(slot)
-                || leases.isPermanent(slot) && registry[slot].key.isOfMachine
+                || leases.isPermanent(slot)
+                    && Transaction.Row.timesEachHeartbeat(of: registry[slot].key)
             {
                 let isInTime = age < min(settings.overdueAfter, leases.overdueAfter(of: slot))
                 if !store.noteHeartbeat(of: slot, isInTime: isInTime) { registry.markUnsaved(slot) }
@@ -108,12 +86,7 @@ extension Node {
         if instance.key.isOfNode { updateUncounted(slot) }
     }
 
-    /// Called when a lease is new, and when its instance crashes or recovers.
-    mutating func updateUncounted(_ slot: Slot) {
-        if leases.isPermanent(slot) { return }
-        let ofNode: UncountedReason? = registry[slot].key.isOfNode ? .node : nil
-        leases.setUncounted(crashes.reports.shown(of: slot) == nil ? ofNode : .crashed, of: slot)
-    }
+    // MARK: TTL checks that are renewed one by one
 
     /// The client has renewed one check here. Of several TTLs each has its own clock, and those
     /// travel in the record.
@@ -135,64 +108,47 @@ extension Node {
         if isNews { noteSignOfLife(of: slot, in: &step) }
     }
 
-    /// Removes instances whose lease has ended. `Leases` says which, and how many at once.
-    mutating func evictLapsed(in step: inout Step) {
-        findOverdue(in: &step)
-        var budget = settings.evictionsPerStepMax
-        while budget > 0, let slot = leases.nextEviction(at: step.now) {
-            budget -= 1
-            let (instance, age) = (registry[slot], leases.heartbeats.age(of: slot, at: step.now))
-            step.log(.evicted(instance.key, age: age, uncounted: leases[slot].uncounted))
-            evict(slot, version: instance.version, in: &step)
-        }
-        leases.endEvictions(isInterrupted: budget == 0)
-        // The last evictions may have ended a self-preservation.
-        findOverdue(in: &step)
+    // MARK: The address that a heartbeat comes from
+
+    /// Whether a heartbeat comes from another address than the registration. A loopback address
+    /// does not tell machines apart. Of an instance with checks, only the death matters.
+    @inline(__always)
+    private mutating func isForeign(_ channel: Channel?, to slot: Slot) -> Bool {
+        guard let channel else { return false }
+        if let source = openPorts.machine(of: slot) { return source != channel.source }
+        guard !checks.isEmpty, isDown(slot), let source = machine(of: slot) else { return false }
+        return source != channel.source
     }
 
-    private mutating func findOverdue(in step: inout Step) {
-        let now = step.now
-        noteHorizons(at: now)
-        leases.check(at: now, notes: &step.effects) { [slots = registry.slots] in
-            slots[Int($0)].instance?.machineHash ?? 0
-        }
-        // A start must not take these for alive.
-        for slot in leases.newlyQuiet + leases.newlyOverdue where !store.presumesAlive(slot) {
-            registry.markUnsaved(slot)
-        }
-        if leases.newlyOverdue.isEmpty { return }
-        cluster.queryRenewals(of: leases.newlyOverdue, leases, at: now)
-        for slot in leases.newlyOverdue {
-            leases.noteOverdue(registry[slot].key, at: slot)
-            // Beside a made-up time, any instance that has registered since would look newer.
-            if leases.heartbeats.isPresumed(slot) { continue }
-            let lastHeard = leases.heartbeats[slot].time
-            successors.noteOverdue(registry[slot], at: slot, lastHeard: lastHeard, now: now)
-        }
+    /// Whether a heartbeat needs no right to write the app. Unless the node knows the address of
+    /// the registration, only loopback shows that the sender is no stranger.
+    private mutating func mayRenew(_ slot: Slot, withoutRightFrom source: Channel.Address) -> Bool {
+        machine(of: slot).map { $0 == source } ?? Source.isLoopback(source)
     }
 
-    mutating func evict(_ slot: Slot, version: RecordVersion, in step: inout Step) {
-        let (key, now) = (registry[slot].key, step.now)
-        if !key.app.isOfLoadTest { step.journal.statistics.evictions += 1 }
-        let isReplaced = leases[slot].uncounted == .replaced
-        step.record(
-            .evicted, key, version: version,
-            origin: leases.heartbeats[slot].isDirect ? own.origin : [],
-            age: leases.heartbeats.age(of: slot, at: now),
-            text: isReplaced ? Array("a newer instance has replaced it".utf8) : [])
-        let keepsRecord =
-            !key.isOfNode && (cluster.mayHaveMissed(key) || !registry[slot].actions.isEmpty)
-        let last = keepsRecord ? records.record(at: slot, now).unmarked : nil
-        remove(slot, cancelled: nil, in: &step)
-        removals.addEviction(key, version: version, last: last, at: now)
+    /// Where the registration came from, which decides whom the nodes may call.
+    mutating func source(of slot: Slot) -> Source {
+        guard !checks.isChecked(slot), let port = openPorts[slot] else {
+            return checks.source(of: slot)
+        }
+        return Source(bytes: port.source)
     }
-}
 
-extension Instance {
-    /// Tells machines apart, by the host of the first address.
-    fileprivate var machineHash: UInt64 {
-        let address = content.addresses.first ?? key.packed
-        let host = URLParts(address).map { Array($0.host) } ?? address
-        return ByteHash.common.wide(host.span)
+    /// The address of the registration; nil if it is unknown or loopback.
+    private mutating func machine(of slot: Slot) -> Channel.Address? {
+        if let source = openPorts.machine(of: slot) { return source }
+        let source = checks.source(of: slot)
+        return source.isKnown && source.localNode == nil ? Source.halves(of: source.bytes) : nil
+    }
+
+    /// Whether another machine may take the instance's name.
+    private mutating func isDead(_ slot: Slot, at now: Instant) -> Bool {
+        isDown(slot) || now - (crashes.unansweredSince(slot) ?? now) >= leases.length(of: slot)
+    }
+
+    /// An expired TTL is what a heartbeat mends, wherever that comes from.
+    private mutating func isDown(_ slot: Slot) -> Bool {
+        let liveness = registry[slot].liveness
+        return liveness == .failing || liveness == .unreachable && !checks.hasTTL(slot)
     }
 }

@@ -1,8 +1,12 @@
 /// Keeps maintenance and overrides through the writes that have missed them; see `ActionLog`.
 extension Node {
+    private mutating func actionLog(at slot: Slot) -> ActionLog {
+        protocolRules.overrides.log(of: registry[slot], at: slot)
+    }
+
     /// What this node knows of the operator actions of an instance, also of one that has gone.
     mutating func actionLog(of key: InstanceKey, _ slot: Slot?, at now: Instant) -> ActionLog {
-        if let slot { return registry.actionLog(of: slot) }
+        if let slot { return actionLog(at: slot) }
         var log = removals.cancelVersion(of: key, at: now).map(ActionLog.init) ?? ActionLog()
         if let last = removals.lastRecord(of: key, at: now), let state = last.state {
             var kept = ActionLog(state, version: last.version, known: ActionLog())
@@ -15,10 +19,14 @@ extension Node {
     /// Gives a client's registration the operator actions that hold. It may bring an action of a
     /// kind that has none, as an import does. Returns false if they do not fit.
     mutating func keepActions(
-        _ held: ActionLog, in state: inout Record.State, of registration: Registration,
-        version: RecordVersion
+        in state: inout Record.State, of registration: Registration, at slot: Slot?,
+        version: RecordVersion, now: Instant
     ) -> Bool {
-        var (log, brought) = (held, state.actions)
+        var (log, brought) = (actionLog(of: registration.key, slot, at: now), state.actions)
+        if slot == nil, let cancel = cancelByID(of: registration.key, state.content, at: now) {
+            log.merge(ActionLog(cancelled: cancel.version))
+        }
+        if log.isEmpty, !registration.content.hasReservedKey { return true }
         for kind in OperatorActions.Kind.allCases
         where log.actions[kind] == nil && brought[kind] != nil {
             log.give(kind, as: brought, version: version)
@@ -32,7 +40,7 @@ extension Node {
         _ change: SetRequest.Change, at slot: Slot, version: RecordVersion,
         to state: inout Record.State
     ) -> Bool {
-        var log = registry.actionLog(of: slot)
+        var log = actionLog(at: slot)
         if case .merged(let entries) = change.metadata {
             for entry in entries {
                 guard let kind = OperatorActions.Kind(entry) else { continue }
@@ -49,8 +57,8 @@ extension Node {
     /// version comes from theirs and not from the clock. Setting the lowest bit changes nothing the
     /// second time: all reports after one action get the same version, and the newest record
     /// decides between them. The bit marks nothing, as an operator's version can be odd too.
-    private func ownReportVersion(at slot: Slot) -> RecordVersion {
-        let (held, known) = (registry[slot], registry.actionLog(of: slot).versions.override)
+    private mutating func ownReportVersion(at slot: Slot) -> RecordVersion {
+        let (held, known) = (registry[slot], actionLog(at: slot).versions.override)
         let isOperators = held.actions.override != nil && !held.content.hasOwnOverride
         return RecordVersion((isOperators ? known.next : known).rawValue | 1)
     }
@@ -97,7 +105,7 @@ extension Node {
     mutating func handOverActions(
         from old: Slot, to new: Slot, with registration: Registration? = nil, in step: inout Step
     ) {
-        var held = registry.actionLog(of: old)
+        var held = actionLog(at: old)
         if registration?.endsMaintenance == true { held.end(.maintenance, version: .zero) }
         let version = registration.map { _ in registry[new].version }
         let (from, to) = (registry[old].key, registry[new].key)
@@ -118,7 +126,7 @@ extension Node {
         else { return }
         let last = records.record(at: slot, step.now).unmarked
         removals.keep(last, as: name, version: version, at: step.now)
-        if let new = registry.successor(of: slot, inAnyZone: true) {
+        if let new = successor(of: slot, inAnyZone: true) {
             takeCancelledActions(for: new, in: &step)
         }
     }
@@ -148,14 +156,14 @@ extension Node {
 
     /// If that changes the actions in force, the instance gets the next version, and is replicated.
     private mutating func take(_ actions: ActionLog, for slot: Slot, in step: inout Step) {
-        var log = registry.actionLog(of: slot)
-        guard log.merge(actions) else { return registry.setActionVersions(log.versions, of: slot) }
+        var log = actionLog(at: slot)
+        guard log.merge(actions) else { return protocolRules.overrides.set(log.versions, of: slot) }
         var record = records.record(at: slot, step.now).unmarked
         guard var state = record.state,
             state.setActions(log, clientStatus: state.clientStatus, settings)
         else { return }
         record.version = record.version.next
-        replace(slot, record, state, settings.spec(of: record.key, state), in: &step)
+        replace(slot, by: VersionedWrite(record, state, settings), in: &step)
         step.log(.reinstated(registry[slot]))
         cluster.replicate([record.key], at: step.now)
     }

@@ -1,0 +1,102 @@
+/// Turns the names of foreign protocols into instances.
+extension Node {
+    /// `isForRenewal`: the caller renews what is found. `admits`: the apps that it may mean.
+    package mutating func lookUp(
+        _ lookup: Lookup, isForRenewal: Bool = false, admits: (AppKey) -> Bool
+    ) -> LookupResult {
+        var result = LookupResult()
+        result.isComplete = !watches.readiness.isProtected && !cluster.address.isEmpty
+        result.isWithheld = watches.readiness.phase == .refusedBySeeds
+        result.hasUnreachablePeer = cluster.hasUnreachablePeer
+        result.wall = cluster.wall(at: pauses.lastStep)
+        var slots: [Slot] = []
+        switch lookup {
+        case .app(let keys):
+            for key in keys where result.app == nil {
+                result.app = registry.spelling(of: key, admits: admits)
+            }
+            // Where teams are kept apart, another spelling may be another team's app.
+            if let app = result.app, !settings.isolatesApps {
+                result.spellings = registry.allSpellings(of: app, admits: admits)
+            }
+            if result.app == nil, let first = keys.first {
+                result.isSuffix = registry.hasApp(endingWith: first, admits: admits)
+                result.lastAdmitted = keys.last(where: admits)
+                let short = watches.readiness.shortApps
+                if !short.isEmpty, keys.contains(where: { short.contains($0) && admits($0) }) {
+                    result.isWithheld = true
+                }
+            }
+        case .instances(let key):
+            result.app = registry.spelling(of: key, admits: admits)
+            result.instances = result.app.flatMap { held($0)?.instances } ?? []
+        case .host(let app, let hostname, let zone, let isExact):
+            slots = registry.slots(of: hostname, in: app)
+            if slots.isEmpty, !isExact {
+                let (alias, env) = (ExternalIDs.alias(hostname: hostname), app.packed.copy(app.env))
+                slots = protocolRules.machines.instances(withAlias: alias[...], env: env)
+                slots.removeAll { [registry] in registry[$0].key.app != app }
+            }
+            if slots.isEmpty, isForRenewal,
+                let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)
+            {
+                noteUnknown(key.packed.span, at: pauses.lastStep)
+            } else if slots.isEmpty {
+                result.absentKeys = absentKeys(of: hostname, in: app, preferring: zone)
+            }
+        case .machine(let name, let env):
+            result.zones = cluster.zones
+            findMachine(name, env: env, &result, admits)
+        case .node: result.zones = cluster.zones
+        case .id(let query):
+            if watches.readiness.shortApps.lacksApp { result.isWithheld = true }
+            slots = services(query, isForRenewal: isForRenewal, &result, admits)
+        }
+        result.isAmbiguous = slots.count > 1
+        guard slots.count == 1 else { return result }
+        result.instance = registry[slots[0]]
+        result.app = registry.apps[Int(registry.app(of: slots[0]))].key
+        return result
+    }
+
+    /// The services that the machine has with the ID, one for each app.
+    package mutating func namesakes(of query: IDQuery) -> [Instance] {
+        search(for: query).namesakes
+    }
+
+    private mutating func absentKeys(
+        of hostname: [UInt8], in app: AppKey, preferring preferred: String?
+    ) -> [InstanceKey] {
+        var keys: [InstanceKey] = []
+        let zones = cluster.zones
+        for zone in zones.filter({ $0 == preferred }) + zones.filter({ $0 != preferred }) {
+            guard let key = InstanceKey(app, zone: Array(zone.utf8), hostname: hostname) else {
+                continue
+            }
+            let hasAction =
+                registry.traffic.rules.isDrained(key)
+                || !actionLog(of: key, nil, at: pauses.lastStep).actions.isEmpty
+            keys.insert(key, at: hasAction ? 0 : keys.count)
+        }
+        return keys
+    }
+
+    private mutating func services(
+        _ query: IDQuery, isForRenewal: Bool, _ result: inout LookupResult,
+        _ admits: (AppKey) -> Bool
+    ) -> [Slot] {
+        let search = search(for: query)
+        if case .register(let address) = query.purpose {
+            let entries = checks.entries
+            return search.predecessors(
+                at: address, isAlive: { entries.entry(of: $0)?.mayAnswer == true }, &result, admits)
+        }
+        let wall = result.hasUnreachablePeer ? nil : result.wall
+        let slots = search.services(judgingAt: wall, &result, admits)
+        if slots.isEmpty, isForRenewal, findsShortApps, !protocolRules.ids.hasKnown(search.subject)
+        {
+            watches.readiness.shortApps.noteHeartbeat(ofID: search.subject)
+        }
+        return slots
+    }
+}
