@@ -50,12 +50,11 @@ package struct ExchangeReader {
                 case .changes: .changes(try changes(value.reader(), bytes))
                 case .compare: try compare(value.reader(), bytes)
                 case .entries: .entries(try entries(value.reader(), bytes))
-                case .events: .events(try eventQuery(value.reader(), bytes))
-                case .eventSync: .eventSync(try EventSyncCoding.positions(value.reader(), bytes))
-                case .consumers: .consumers(try ConsumerCoding.filter(value.reader(), bytes))
-                case .zoneResults: .zoneResults(try ZoneResultCoding.query(value.reader(), bytes))
-                case .checkRequests:
-                    .checkRequests(try IndirectCheckCoding.checkRequests(value.reader(), bytes))
+                case .events: .events(try value.message(bytes))
+                case .eventSync: .eventSync(try value.message(bytes))
+                case .consumers: .consumers(try value.message(bytes))
+                case .zoneResults: .zoneResults(try value.message(bytes))
+                case .checkRequests: .checkRequests(try value.message(bytes))
                 }
         }
         return exchange
@@ -79,14 +78,11 @@ package struct ExchangeReader {
                 reply = .groups(groups, isComplete: isComplete)
             case .differences: reply = .entries(try differences(value.reader(), bytes))
             case .later: reply = .later
-            case .checkResponses:
-                reply = .checkResponses(
-                    try IndirectCheckCoding.checkResponses(value.reader(), bytes))
-            case .zoneResults:
-                reply = .zoneResults(try ZoneResultCoding.page(value.reader(), bytes))
-            case .eventSync: reply = .eventSync(try EventSyncCoding.page(value.reader(), bytes))
-            case .consumers: reply = .consumers(try ConsumerCoding.page(value.reader(), bytes))
-            case .events: reply = .events(try events(value.reader(), bytes))
+            case .checkResponses: reply = .checkResponses(try value.message(bytes))
+            case .zoneResults: reply = .zoneResults(try value.message(bytes))
+            case .eventSync: reply = .eventSync(try value.message(bytes))
+            case .consumers: reply = .consumers(try value.message(bytes))
+            case .events: reply = .events(try (value.message(bytes) as EventList).events)
             }
         }
         return reply
@@ -182,24 +178,6 @@ package struct ExchangeReader {
         return entries
     }
 
-    private func eventQuery(
-        _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> EventQuery {
-        var message = message
-        var (app, hostname, since) = (0..<0, 0..<0, WallTime.epoch)
-        while let (field, value) = try message.next(Schema.EventQuery.self, bytes) {
-            switch field {
-            case .app: app = try value.range()
-            case .hostname: hostname = try value.range()
-            case .since: since = try value.wallTime()
-            }
-        }
-        try RecordReader.checkKey(app, fields: 2, bytes)
-        return EventQuery(
-            app: AppKey(packed: bytes.copy(app)), hostname: try RecordReader.text(hostname, bytes),
-            since: since)
-    }
-
     // MARK: Responses
 
     private mutating func changesReply(
@@ -281,21 +259,6 @@ package struct ExchangeReader {
         }
         differences.skipped = overLimits.count
         return differences
-    }
-
-    private func events(
-        _ message: ProtobufReader, _ bytes: Span<UInt8>
-    ) throws(Rejection) -> [Event] {
-        var (message, events) = (message, [Event]())
-        while let (field, value) = try message.next(Schema.Events.self, bytes) {
-            switch field {
-            case .events:
-                if let event = try RecordReader.event(value.reader(), bytes) {
-                    events.append(event)
-                }
-            }
-        }
-        return events
     }
 
     // MARK: Shared messages

@@ -17,20 +17,11 @@ package enum ExchangeWriter {
                 if let groups { out.append(Schema.Compare.groups) { append(groups, to: &$0) } }
             }
         case .entries(let entries): out.append(Field.entries) { append(entries, to: &$0) }
-        case .checkRequests(let checkRequests):
-            out.append(Field.checkRequests) { IndirectCheckCoding.append(checkRequests, to: &$0) }
-        case .zoneResults(let query):
-            out.append(Field.zoneResults) { ZoneResultCoding.append(query, to: &$0) }
-        case .eventSync(let positions):
-            out.append(Field.eventSync) { EventSyncCoding.append(positions, to: &$0) }
-        case .consumers(let filter):
-            out.append(Field.consumers) { ConsumerCoding.append(filter, to: &$0) }
-        case .events(let query):
-            out.append(Field.events) { out in
-                out.append(Schema.EventQuery.app, bytes: query.app.packed)
-                out.append(Schema.EventQuery.hostname, text: query.hostname)
-                out.append(Schema.EventQuery.since, fixed64: query.since)
-            }
+        case .checkRequests(let requests): out.append(Field.checkRequests, requests.append(to:))
+        case .zoneResults(let query): out.append(Field.zoneResults, query.append)
+        case .eventSync(let positions): out.append(Field.eventSync, positions.append(to:))
+        case .consumers(let filter): out.append(Field.consumers, filter.append)
+        case .events(let query): out.append(Field.events, query.append)
         }
     }
 
@@ -59,20 +50,11 @@ package enum ExchangeWriter {
                 if let past = differences.past { append(past, to: &out) }
             }
         case .later: out.append(Field.later) { _ in }
-        case .checkResponses(let checkResponses):
-            out.append(Field.checkResponses) { IndirectCheckCoding.append(checkResponses, to: &$0) }
-        case .zoneResults(let page):
-            out.append(Field.zoneResults) { ZoneResultCoding.append(page, to: &$0) }
-        case .eventSync(let page):
-            out.append(Field.eventSync) { EventSyncCoding.append(page, to: &$0) }
-        case .consumers(let page):
-            out.append(Field.consumers) { ConsumerCoding.append(page, to: &$0) }
-        case .events(let events):
-            out.append(Field.events) { out in
-                for event in events {
-                    out.append(Schema.Events.events) { RecordWriter.append(event, to: &$0) }
-                }
-            }
+        case .checkResponses(let responses): out.append(Field.checkResponses, responses.append(to:))
+        case .zoneResults(let page): out.append(Field.zoneResults, page.append)
+        case .eventSync(let page): out.append(Field.eventSync, page.append)
+        case .consumers(let page): out.append(Field.consumers, page.append)
+        case .events(let events): out.append(Field.events, EventList(events: events).append)
         }
     }
 

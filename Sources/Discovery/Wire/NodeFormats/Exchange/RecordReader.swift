@@ -33,8 +33,7 @@ enum RecordReader {
             case .evicted:
                 (kind, last) = (.evicted, try Self.lastRecord(value.reader(), bytes, limits))
             case .drain: (kind, isDrain) = (.rule(try drain(value.reader(), bytes)), true)
-            case .trafficRule:
-                (kind, isDrain) = (.rule(try TrafficRuleCoding.rule(value.reader(), bytes)), false)
+            case .trafficRule: (kind, isDrain) = (.rule(try value.message(bytes)), false)
             case .crash: kind = .crash(try crash(value.reader(), bytes))
             }
         }

@@ -26,8 +26,7 @@ enum RecordWriter {
             }
         case .rule(let drain) where record.key.isDrain:
             out.append(Field.drain) { append(drain, to: &$0) }
-        case .rule(let rule):
-            out.append(Field.trafficRule) { TrafficRuleCoding.append(rule, to: &$0) }
+        case .rule(let rule): out.append(Field.trafficRule, rule.append)
         case .crash(let report): out.append(Field.crash) { append(report, to: &$0) }
         }
     }

@@ -1,4 +1,5 @@
-/// The field numbers of the replication protocol and of store format 2.
+/// The field numbers of the replication protocol and of store format 2, except those in the `map`
+/// of a `ProtobufMessage`.
 ///
 /// Released nodes and their files depend on these numbers: add fields, but never change one or use
 /// its number again. ../FORMAT.md has the types, and docs/internals/replication.md has the
@@ -69,12 +70,6 @@ package enum Schema {
         case digest = 4
     }
 
-    enum EventQuery: UInt8, ProtobufField {
-        case app = 1
-        case hostname = 2
-        case since = 3
-    }
-
     enum ChangesResponse: UInt8, ProtobufField {
         case wanted = 1
         case heard = 2
@@ -112,52 +107,6 @@ package enum Schema {
         case bucketCount = 1
         case wanted = 2
         case records = 3
-    }
-
-    enum Events: UInt8, ProtobufField {
-        case events = 1
-    }
-
-    /// `Request.checkRequests`, `Request.eventSync` and `Response.checkResponses`.
-    enum List: UInt8, ProtobufField {
-        case items = 1
-    }
-
-    enum IndirectCheckRequest: UInt8, ProtobufField {
-        case key = 1
-        case signature = 2
-        case ageMax = 3
-        case isSuspected = 4
-        case hasNews = 5
-    }
-
-    enum IndirectCheckResponse: UInt8, ProtobufField {
-        case request = 1
-        case statuses = 2
-        case isRecent = 3
-        case reason = 4
-        case outFor = 5
-        case isOfMassTimeout = 6
-    }
-
-    enum ZoneResultQuery: UInt8, ProtobufField {
-        case sender = 1
-        case after = 2
-        case bytesMax = 3
-    }
-
-    enum ZoneResultPage: UInt8, ProtobufField {
-        case zoneResults = 1
-        case end = 2
-        case hasMore = 3
-        case panel = 4
-    }
-
-    enum ZoneResult: UInt8, ProtobufField {
-        case key = 1
-        case signature = 2
-        case isDown = 3
-        case response = 4
     }
 
     /// A record has one of the fields from `instance` on, which is its kind.
@@ -281,41 +230,5 @@ package enum Schema {
         case text = 8
         case principal = 9
         case protocolName = 10
-    }
-
-    enum Position: UInt8, ProtobufField {
-        case run = 1
-        case number = 2
-    }
-
-    enum EventSync: UInt8, ProtobufField {
-        case events = 1
-        case end = 2
-        case hasGap = 3
-        case hasMore = 4
-        case completeSince = 5
-    }
-
-    enum ConsumerFilter: UInt8, ProtobufField {
-        case app = 1
-        case machines = 2
-    }
-
-    enum Consumers: UInt8, ProtobufField {
-        case rows = 1
-        case isTruncated = 2
-        case watchedSince = 3
-    }
-
-    enum Consumer: UInt8, ProtobufField {
-        case env = 1
-        case appid = 2
-        case address = 3
-        case principal = 4
-        case protocolName = 5
-        case host = 6
-        case lastRead = 7
-        case weightUse = 8
-        case zone = 9
     }
 }
