@@ -103,26 +103,3 @@ package final class NativeDecoder {
         }
     }
 }
-
-extension Route {
-    fileprivate var kind: Operation.Kind {
-        switch self {
-        case .register, .edit: .register
-        case .renew: .renew
-        case .cancel: .cancel
-        case .set: .set
-        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .search, .imported: .query
-        case .nodes: .nodes
-        case .exchange: .exchange
-        case .drain, .undrain: .drain
-        case .drains: .drains
-        case .why: .why
-        case .schedule, .evacuate, .split, .splitUpdate, .warmUp: .steer
-        case .rules: .rules
-        case .events: .events
-        case .consumers: .consumers
-        case .status: .status
-        case .registered, .unchecked: .examine
-        }
-    }
-}

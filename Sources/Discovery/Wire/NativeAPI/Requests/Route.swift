@@ -1,3 +1,5 @@
+package import DiscoveryCore
+
 /// The routes of the bilibili API.
 @usableFromInline
 package enum Route: UInt8, CaseIterable, Sendable {
@@ -5,54 +7,57 @@ package enum Route: UInt8, CaseIterable, Sendable {
         exchange, drain, undrain, drains, why, schedule, evacuate, rules, events, consumers, split,
         warmUp, splitUpdate, status, search, imported, edit, registered, unchecked
 
-    /// Writes and exchanges are POST, reads are GET; the other method is answered 405.
-    package var isPost: Bool {
+    /// The other method gets 405.
+    private enum Method { case get, post }
+
+    /// Native clients wait long enough for a second node.
+    private static let quick = 5
+    /// Longer than a node holds a poll, and shorter than any native client waits for one.
+    private static let held = 39
+
+    /// All that a route is, besides its case in `RequestReader`.
+    @inline(__always)
+    private var row: (method: Method, name: String, kind: Operation.Kind, seconds: Int) {
         switch self {
-        case .register, .renew, .cancel, .set, .exchange, .drain, .undrain, .schedule, .evacuate,
-            .split, .warmUp, .splitUpdate, .edit:
-            true
-        case .fetch, .fetchs, .fetchAll, .poll, .polls, .balance, .nodes, .drains, .why, .rules,
-            .events, .consumers, .status, .search, .imported, .registered, .unchecked:
-            false
+        case .register: (.post, "register", .register, Self.quick)
+        case .renew: (.post, "renew", .renew, Self.quick)
+        case .cancel: (.post, "cancel", .cancel, Self.quick)
+        case .set: (.post, "set", .set, Self.quick)
+        case .edit: (.post, "edit", .register, Self.quick)
+        case .fetch: (.get, "fetch", .query, Self.held)
+        case .fetchs: (.get, "fetchs", .query, Self.held)
+        case .fetchAll: (.get, "fetch/all", .query, 120)
+        case .poll: (.get, "poll", .query, Self.held)
+        case .polls: (.get, "polls", .query, Self.held)
+        case .balance: (.get, "balance", .query, Self.held)
+        case .search: (.get, "search", .query, 60)
+        case .imported: (.get, "imported", .query, Self.held)
+        case .registered: (.get, "registered", .examine, Self.held)
+        case .unchecked: (.get, "unchecked", .examine, Self.held)
+        case .nodes: (.get, "nodes", .nodes, Self.quick)
+        case .status: (.get, "status", .status, Self.quick)
+        case .exchange: (.post, "exchange", .exchange, Self.held)
+        case .drain: (.post, "drain", .drain, Self.quick)
+        case .undrain: (.post, "undrain", .drain, Self.quick)
+        case .drains: (.get, "drains", .drains, Self.held)
+        case .schedule: (.post, "schedule", .steer, Self.quick)
+        case .evacuate: (.post, "evacuate", .steer, Self.quick)
+        case .split: (.post, "split", .steer, Self.quick)
+        case .splitUpdate: (.post, "split/update", .steer, Self.quick)
+        case .warmUp: (.post, "warm-up", .steer, Self.quick)
+        case .rules: (.get, "orders", .rules, Self.held)
+        case .why: (.get, "why", .why, Self.held)
+        case .consumers: (.get, "consumers", .consumers, Self.held)
+        // A held request for events may then wait for the peers.
+        case .events: (.get, "events", .events, 60)
         }
     }
 
+    package var isPost: Bool { row.method == .post }
     /// The path behind `/discovery/`.
-    package var name: String {
-        switch self {
-        case .register: "register"
-        case .renew: "renew"
-        case .cancel: "cancel"
-        case .set: "set"
-        case .fetch: "fetch"
-        case .fetchs: "fetchs"
-        case .fetchAll: "fetch/all"
-        case .poll: "poll"
-        case .polls: "polls"
-        case .balance: "balance"
-        case .nodes: "nodes"
-        case .exchange: "exchange"
-        case .drain: "drain"
-        case .undrain: "undrain"
-        case .drains: "drains"
-        case .why: "why"
-        case .schedule: "schedule"
-        case .evacuate: "evacuate"
-        case .rules: "orders"
-        case .events: "events"
-        case .consumers: "consumers"
-        case .split: "split"
-        case .warmUp: "warm-up"
-        case .splitUpdate: "split/update"
-        case .status: "status"
-        case .search: "search"
-        case .imported: "imported"
-        case .edit: "edit"
-        case .registered: "registered"
-        case .unchecked: "unchecked"
-        }
-    }
-
+    package var name: String { row.name }
+    /// The kind of operation, which decides who may send the request.
+    package var kind: Operation.Kind { row.kind }
     package var path: String { "/discovery/" + name }
 
     package init?(path: String) {
@@ -64,21 +69,7 @@ package enum Route: UInt8, CaseIterable, Sendable {
 
     /// How many seconds a working node may take. `discovery forward` then asks the next node, and a
     /// command waits a little longer.
-    package var seconds: Int {
-        switch self {
-        // Native clients wait long enough for a second node.
-        case .register, .renew, .cancel, .set, .edit, .nodes, .status, .drain, .undrain, .schedule,
-            .evacuate, .split, .splitUpdate, .warmUp:
-            5
-        // Longer than a node holds a poll, and shorter than any native client waits for one.
-        case .poll, .polls, .fetch, .fetchs, .balance, .registered, .unchecked, .imported, .drains,
-            .rules, .why, .consumers, .exchange:
-            39
-        // A held request for events may then wait for the peers.
-        case .events, .search: 60
-        case .fetchAll: 120
-        }
-    }
+    package var seconds: Int { row.seconds }
 
     /// Whether the response has a `ListTag`.
     package var hasTag: Bool { self == .fetch || self == .balance }
