@@ -19,11 +19,9 @@ struct CheckConfigCommand: ClientCommand {
               ok
             """)
 
-    @Argument(help: ArgumentHelp("Configuration file to check.", valueName: "file"))
-    var file: String
+    @Argument("file", "Configuration file to check.") var file: String
 
-    @Flag(help: "Print JSON instead of text.")
-    var json = false
+    @Flag("Print JSON instead of text.") var json = false
 
     func carryOut() throws(CommandFailure) {
         let lines: [String]

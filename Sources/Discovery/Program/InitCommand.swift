@@ -23,27 +23,21 @@ struct InitCommand: ClientCommand {
               0 done   4 a file or setting is wrong   64 wrong usage
             """)
 
-    @Argument(help: ArgumentHelp("Folder of the cluster.", valueName: "folder"))
-    var folder: String
+    @Argument("folder", "Folder of the cluster.") var folder: String
 
-    @Option(help: ArgumentHelp("Env of a new cluster, like prod.", valueName: "env"))
-    var env: String?
+    @Option("env", "Env of a new cluster, like prod.") var env: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            A zone with the IP addresses or host names of all its machines, separated by commas. \
-            May be repeated. Other zones stay, and a zone without machines is removed.
-            """, valueName: "name=hosts"))
+        "name=hosts",
+        """
+        A zone with the IP addresses or host names of all its machines, separated by commas. \
+        May be repeated. Other zones stay, and a zone without machines is removed.
+        """)
     var zone: [String] = []
 
-    @Flag(help: "Issue new certificates for all nodes.")
-    var renew = false
+    @Flag("Issue new certificates for all nodes.") var renew = false
 
-    @Option(
-        help: ArgumentHelp(
-            "Step in the change of the cluster token. Deploy each step before the next.",
-            valueName: "step"))
+    @Option("step", "Step in the change of the cluster token. Deploy each step before the next.")
     var rotateToken: TokenRotation?
 
     func validate() throws {

@@ -25,78 +25,75 @@ struct ServeCommand: ParsableCommand {
               $ discovery serve --config config/discovery.toml --zone sh002
             """)
 
-    @Option(help: ArgumentHelp("Configuration file. Default: none.", valueName: "file"))
-    var config: String?
+    @Option("file", "Configuration file. Default: none.") var config: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Address to serve on. Default: 127.0.0.1:7171. Overrides [httpServer] addr.",
-            valueName: "host:port"))
+        "host:port", "Address to serve on. Default: 127.0.0.1:7171. Overrides [httpServer] addr.")
     var listen: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Address where clients and peers reach this node. Default: the address of --listen, or \
-            the first address of this machine if --listen has 0.0.0.0. Overrides [cluster] \
-            advertise.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Address where clients and peers reach this node. Default: the address of --listen, or \
+        the first address of this machine if --listen has 0.0.0.0. Overrides [cluster] \
+        advertise.
+        """)
     var advertise: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Data centre of this node. Default: the environment variable ZONE. Overrides [env] zone.
-            """, valueName: "name"))
+        "name",
+        """
+        Data centre of this node. Default: the environment variable ZONE. Overrides [env] zone.
+        """)
     var zone: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Deployment environment, like dev, uat or prod. Default: the environment variable \
-            DEPLOY_ENV. Overrides [env] DeployEnv.
-            """, valueName: "name"))
+        "name",
+        """
+        Deployment environment, like dev, uat or prod. Default: the environment variable \
+        DEPLOY_ENV. Overrides [env] DeployEnv.
+        """)
     var env: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Hostname of this node. Default: the environment variable HOSTNAME, else the hostname \
-            of this machine. Overrides [env] host.
-            """, valueName: "name"))
+        "name",
+        """
+        Hostname of this node. Default: the environment variable HOSTNAME, else the hostname \
+        of this machine. Overrides [env] host.
+        """)
     var host: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Address of a node in this zone. Repeat the flag for each node. Default: none. \
-            Overrides the key nodes.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Address of a node in this zone. Repeat the flag for each node. Default: none. \
+        Overrides the key nodes.
+        """)
     var node: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Address that serves the dashboard, /metrics, /livez and /readyz, or "" to turn them \
-            off. Default: 127.0.0.1:7172. Overrides [admin] listen.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Address that serves the dashboard, /metrics, /livez and /readyz, or "" to turn them \
+        off. Default: 127.0.0.1:7172. Overrides [admin] listen.
+        """)
     var admin: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Number of threads that serve requests, from 1 to 64. Default: one per core, at most \
-            4. Overrides [httpServer] loops.
-            """, valueName: "count"))
+        "count",
+        """
+        Number of threads that serve requests, from 1 to 64. Default: one per core, at most \
+        4. Overrides [httpServer] loops.
+        """)
     var loops: Int?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Folder where this node keeps its records across restarts, or "none". Default: a \
-            folder named by the env and --listen, in STATE_DIRECTORY, "$XDG_STATE_HOME/discovery" \
-            or "~/.local/state/discovery". Overrides [store] folder.
-            """, valueName: "folder"))
+        "folder",
+        """
+        Folder where this node keeps its records across restarts, or "none". Default: a \
+        folder named by the env and --listen, in STATE_DIRECTORY, "$XDG_STATE_HOME/discovery" \
+        or "~/.local/state/discovery". Overrides [store] folder.
+        """)
     var store: String?
 
     mutating func run() throws {

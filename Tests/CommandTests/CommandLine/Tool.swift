@@ -23,18 +23,18 @@ struct Send: ParsableCommand {
     enum Speed: String, ExpressibleByArgument, CaseIterable { case slow, fast }
 
     struct Limits: ParsableArguments {
-        @Option(help: "How often a file is sent again after the first attempt has failed.")
+        @Option("retries", "How often a file is sent again after the first attempt has failed.")
         var retries = 3
 
         func validate() throws { if retries > 99 { throw ValidationError("Too many retries.") } }
     }
 
-    @Argument(help: "Receiver.") var target: String
+    @Argument("target", "Receiver.") var target: String
     @Argument var files: [String] = []
-    @Option(name: .customLong("as")) var user: String?
-    @Option(help: ArgumentHelp("A label.", valueName: "a-very-long-name")) var tag: [String] = []
-    @Option(help: "Pace.") var speed = Speed.slow
+    @Option(name: "as") var user: String?
+    @Option("a-very-long-name", "A label.") var tag: [String] = []
+    @Option("speed", "Pace.") var speed = Speed.slow
     @OptionGroup var limits: Limits
     @Flag var dryRun = false
-    @Flag(help: "Compare.") var verify = true
+    @Flag("Compare.") var verify = true
 }

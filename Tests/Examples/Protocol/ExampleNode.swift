@@ -7,7 +7,7 @@ import DiscoveryServer
     static let configuration = CommandConfiguration(
         commandName: "example-node", abstract: "Run a node that serves a hosts file too.")
 
-    @Argument(help: "Always serve.") var command: String
+    @Argument("command", "Always serve.") var command: String
     @Option var config: String?
     @Option var listen: String?
     @Option var admin: String?

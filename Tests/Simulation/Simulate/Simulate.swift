@@ -9,20 +9,20 @@ struct Simulate: ParsableCommand {
         commandName: "simulate",
         abstract: "Run whole clusters in one thread, from seeds, with faults.")
 
-    @Option(help: "The first seed.") var from: UInt64 = 1
-    @Option(help: "How many seeds.") var seeds: UInt64 = 1_000
-    @Option(help: "Kinds of faults to put in, separated by commas.") var with = ""
-    @Option(help: "Kinds of faults to leave out, separated by commas.") var without = ""
-    @Option(help: "The only checker to run.") var checker: String?
-    @Option(help: "Providers at most.") var clients: Int?
-    @Option(help: "Watchers at most.") var watchers: Int?
-    @Option(help: "Seconds of faults at most.") var seconds: Int?
-    @Option(help: "Make this seed as small as it can be while it fails.") var shrink: UInt64?
-    @Option(help: "Stop after so many failures.") var failures = 1
-    @Option(help: "Events to print of a failure.") var lines = 60
-    @Flag(help: "Print one number for all that happened.") var digest = false
-    @Flag(help: "Print the last events of a seed that does not fail, too.") var trace = false
-    @Flag(help: "Name each seed before it runs, to know which one ended the process.")
+    @Option("from", "The first seed.") var from: UInt64 = 1
+    @Option("seeds", "How many seeds.") var seeds: UInt64 = 1_000
+    @Option("with", "Kinds of faults to put in, separated by commas.") var with = ""
+    @Option("without", "Kinds of faults to leave out, separated by commas.") var without = ""
+    @Option("checker", "The only checker to run.") var checker: String?
+    @Option("clients", "Providers at most.") var clients: Int?
+    @Option("watchers", "Watchers at most.") var watchers: Int?
+    @Option("seconds", "Seconds of faults at most.") var seconds: Int?
+    @Option("shrink", "Make this seed as small as it can be while it fails.") var shrink: UInt64?
+    @Option("failures", "Stop after so many failures.") var failures = 1
+    @Option("lines", "Events to print of a failure.") var lines = 60
+    @Flag("Print one number for all that happened.") var digest = false
+    @Flag("Print the last events of a seed that does not fail, too.") var trace = false
+    @Flag("Name each seed before it runs, to know which one ended the process.")
     var announce = false
 
     func run() throws {

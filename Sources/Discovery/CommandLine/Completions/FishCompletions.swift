@@ -28,7 +28,7 @@ enum FishCompletions {
             if !option.choices.isEmpty {
                 parts.append("-f -a \(quoted(option.choices.joined(separator: " ")))")
             }
-            parts.append("-d \(quoted(option.help.abstract.summary))")
+            parts.append("-d \(quoted(option.help.summary))")
             rules.append(parts.joined(separator: " "))
         }
         let program = node.root.name

@@ -43,7 +43,7 @@ enum ZshCompletions {
     }
 
     private static func specifications(of option: Parameter) -> [String] {
-        let help = "[\(option.help.abstract.summary.escaping(#"\[]:"#))]"
+        let help = "[\(option.help.summary.escaping(#"\[]:"#))]"
         if option.kind == .flag { return option.spellings.map { $0 + help } }
         let name = (option.isRepeating ? "*--" : "--") + option.name
         let choices = option.choices.joined(separator: " ")

@@ -47,9 +47,10 @@ final class ValueBox<Value: Sendable>: Sendable {
 }
 
 extension ValueBox where Value: ParameterValue {
-    func parameter(_ kind: Parameter.Kind, name: String, help: ArgumentHelp) -> Parameter {
+    func parameter(_ kind: Parameter.Kind, name: String, _ text: ParameterText) -> Parameter {
         Parameter(
-            kind: kind, name: name, help: help, isRequired: fallback == nil,
+            kind: kind, name: name, help: text.help, valueName: text.valueName ?? name,
+            isRequired: fallback == nil,
             isRepeating: Value.isRepeating, defaultValue: fallback?.defaultValueDescription ?? "",
             choices: Value.choices, form: Value.form,
             assign: { word in self.given.withLock { Value.read(word, into: &$0) } })

@@ -1,30 +1,3 @@
-/// What the help says about a parameter.
-package struct ArgumentHelp: ExpressibleByStringInterpolation, Sendable {
-    let abstract: String
-    let valueName: String?
-
-    package init(_ abstract: String, valueName: String? = nil) {
-        self.abstract = abstract
-        self.valueName = valueName
-    }
-
-    package init(stringLiteral abstract: String) { self.init(abstract) }
-}
-
-/// The name of an option or a flag, without its dashes.
-package enum ParameterName: Sendable {
-    /// The name of the property: `dryRun` gives `--dry-run`.
-    case long
-    case customLong(String)
-
-    func text(for property: String) -> String {
-        switch self {
-        case .long: property.map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
-        case .customLong(let name): name
-        }
-    }
-}
-
 /// What happens if an option that takes one value is given two different values.
 package enum Repetition: Sendable {
     /// The last value counts, with a warning. A script can then override its own default.
@@ -44,7 +17,9 @@ struct Parameter {
 
     let kind: Kind
     let name: String
-    let help: ArgumentHelp
+    let help: String
+    /// What the help calls the value; empty for a flag.
+    var valueName = ""
     var shortName: String?
     /// The name that turns a flag off.
     var inverseName: String?
@@ -58,7 +33,6 @@ struct Parameter {
     var assign: (String) -> Bool = { _ in true }
 
     var isNamed: Bool { kind != .positional && kind != .trailing }
-    var valueName: String { help.valueName ?? name }
     var longNames: [String] { isNamed ? [name, inverseName].compactMap(\.self) : [] }
 
     /// The words that name this parameter, like `-h` and `--help`.
@@ -79,11 +53,11 @@ struct Parameter {
         return isRequired ? text : "[\(text)]"
     }
 
-    /// The abstract, followed by the choices and the default.
+    /// The help, followed by the choices and the default.
     var explanation: String {
         var notes: [String] = []
         if !choices.isEmpty { notes.append("values: \(choices.joined(separator: ", "))") }
         if !defaultValue.isEmpty { notes.append("default: \(defaultValue)") }
-        return help.abstract + (notes.isEmpty ? "" : " (\(notes.joined(separator: "; ")))")
+        return help + (notes.isEmpty ? "" : " (\(notes.joined(separator: "; ")))")
     }
 }

@@ -1,48 +1,51 @@
 internal import Synchronization
 
+/// What the help says about a parameter. `valueName`: nil stands for the parameter's name.
+typealias ParameterText = (valueName: String?, help: String)
+
 /// A named value: `--env prod` or `--env=prod`. An array takes each repetition of the option.
 @propertyWrapper package struct Option<Value: ParameterValue>: Declaration, Sendable {
     private var box = ValueBox(fallback: Value.absent)
-    private let name: ParameterName
+    private let text: ParameterText
+    private let name: String?
     private let repetition: Repetition
-    private let help: ArgumentHelp
 
+    /// `name`: without its dashes. By default it is the property's: `dryRun` gives `--dry-run`.
     package init(
-        name: ParameterName = .long, repetition: Repetition = .overrides, help: ArgumentHelp = ""
+        _ valueName: String? = nil, _ help: String = "", name: String? = nil,
+        repetition: Repetition = .overrides
     ) {
-        self.name = name
-        self.repetition = repetition
-        self.help = help
+        (text, self.name, self.repetition) = ((valueName, help), name, repetition)
     }
 
-    package init(wrappedValue: Value, name: ParameterName = .long, help: ArgumentHelp = "") {
-        self.init(name: name, help: help)
+    package init(
+        wrappedValue: Value, _ valueName: String? = nil, _ help: String = "", name: String? = nil
+    ) {
+        self.init(valueName, help, name: name)
         box = ValueBox(fallback: wrappedValue)
     }
 
     package var wrappedValue: Value { box.value }
 
     func parameters(for property: String) -> [Parameter] {
-        [box.parameter(.option(repetition), name: name.text(for: property), help: help)]
+        [box.parameter(.option(repetition), name: name ?? property.dashed, text)]
     }
 }
 
 /// A switch: `--json`. A flag that is on by default has an inverse too, like `--no-watch`.
 @propertyWrapper package struct Flag: Declaration, Sendable {
     private let box: ValueBox<Bool>
-    private let name: ParameterName
-    private let help: ArgumentHelp
+    private let help: String
+    private let name: String?
 
-    package init(wrappedValue: Bool, name: ParameterName = .long, help: ArgumentHelp = "") {
-        box = ValueBox(fallback: wrappedValue)
-        self.name = name
-        self.help = help
+    package init(wrappedValue: Bool, _ help: String = "", name: String? = nil) {
+        (box, self.help, self.name) = (ValueBox(fallback: wrappedValue), help, name)
     }
 
     package var wrappedValue: Bool { box.value }
 
     func parameters(for property: String) -> [Parameter] {
-        let name = name.text(for: property)
+        let name = name ?? property.dashed
         var flag = Parameter(kind: .flag, name: name, help: help) { typed in
             box.given.withLock { $0 = typed == "--\(name)" }
             return true
@@ -65,22 +68,22 @@ internal import Synchronization
 
     private var box = ValueBox(fallback: Value.absent)
     private let kind: Parameter.Kind
-    private let help: ArgumentHelp
+    private let text: ParameterText
 
-    package init(parsing: Parsing = .byPosition, help: ArgumentHelp = "") {
+    package init(_ valueName: String? = nil, _ help: String = "", parsing: Parsing = .byPosition) {
         kind = parsing == .byPosition ? .positional : .trailing
-        self.help = help
+        text = (valueName, help)
     }
 
-    package init(wrappedValue: Value, help: ArgumentHelp = "") {
-        self.init(help: help)
+    package init(wrappedValue: Value, _ valueName: String? = nil, _ help: String = "") {
+        self.init(valueName, help)
         box = ValueBox(fallback: wrappedValue)
     }
 
     package var wrappedValue: Value { box.value }
 
     func parameters(for property: String) -> [Parameter] {
-        [box.parameter(kind, name: ParameterName.long.text(for: property), help: help)]
+        [box.parameter(kind, name: property.dashed, text)]
     }
 }
 
@@ -96,3 +99,9 @@ internal import Synchronization
 }
 
 extension OptionGroup: Sendable where Value: Sendable {}
+
+extension String {
+    fileprivate var dashed: String {
+        map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
+    }
+}

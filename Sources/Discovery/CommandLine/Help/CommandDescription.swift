@@ -18,7 +18,7 @@ enum CommandDescription {
             "kind": .text(kind),
             "names": .texts(parameter.longNames),
             "value": .text(parameter.valueName),
-            "abstract": .text(parameter.help.abstract),
+            "abstract": .text(parameter.help),
             "default": .text(parameter.defaultValue),
             "required": .boolean(parameter.isRequired),
             "repeating": .boolean(parameter.isRepeating),

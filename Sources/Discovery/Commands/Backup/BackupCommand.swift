@@ -27,15 +27,14 @@ struct BackupCommand: ClientCommand {
               64 wrong usage
             """)
 
-    @Argument(help: ArgumentHelp("File to write.", valueName: "file"))
-    var file: String
+    @Argument("file", "File to write.") var file: String
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Admin port of the node, or several separated by commas. The first node that responds \
-            is used. Default: the environment variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Admin port of the node, or several separated by commas. The first node that responds \
+        is used. Default: the environment variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
+        """)
     var admin: String?
 
     @OptionGroup var format: OutputOptions

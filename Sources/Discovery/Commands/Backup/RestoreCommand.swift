@@ -26,11 +26,9 @@ struct RestoreCommand: ClientCommand {
               0 done   4 a file is wrong, or the node runs   64 wrong usage
             """)
 
-    @Argument(help: ArgumentHelp("File that discovery backup has written.", valueName: "file"))
-    var file: String
+    @Argument("file", "File that discovery backup has written.") var file: String
 
-    @Option(help: ArgumentHelp("The node's store.folder.", valueName: "folder"))
-    var store: String
+    @Option("folder", "The node's store.folder.") var store: String
 
     @OptionGroup var format: OutputOptions
 

@@ -32,33 +32,26 @@ struct BenchCommand: ClientCommand {
             """)
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Nodes to spread the clients over, separated by commas. For TLS, write \
-            https://host:port. Default: a temporary node, whatever DISCOVERY_NODES says.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Nodes to spread the clients over, separated by commas. For TLS, write \
+        https://host:port. Default: a temporary node, whatever DISCOVERY_NODES says.
+        """)
     var server: String?
 
-    @Option(help: ArgumentHelp("Instances to imitate, in apps of 20.", valueName: "count"))
-    var instances: Int?
+    @Option("count", "Instances to imitate, in apps of 20.") var instances: Int?
 
-    @Option(
-        help: ArgumentHelp(
-            "Long polls to hold. Default: a tenth of --instances, else 10,000.", valueName: "count")
-    )
+    @Option("count", "Long polls to hold. Default: a tenth of --instances, else 10,000.")
     var consumers: Int?
 
-    @Option(help: ArgumentHelp("Instances to replace in each second.", valueName: "count"))
-    var changes = 20
+    @Option("count", "Instances to replace in each second.") var changes = 20
 
-    @Option(help: ArgumentHelp("Time between an instance's heartbeats.", valueName: "time"))
+    @Option("time", "Time between an instance's heartbeats.")
     var renewEvery = TimeArgument(milliseconds: 30_000)
 
     @Option(
-        name: .customLong("for"),
-        help: ArgumentHelp(
-            "Time to measure. Default: 60s with --instances, else 3s for each rate.",
-            valueName: "time"))
+        "time", "Time to measure. Default: 60s with --instances, else 3s for each rate.",
+        name: "for")
     var length: TimeArgument?
 
     @OptionGroup var limits: VerdictLimits
@@ -113,18 +106,16 @@ struct BenchCommand: ClientCommand {
 
 /// What a fleet must get from the nodes for the verdict "pass".
 struct VerdictLimits: ParsableArguments {
-    @Option(help: ArgumentHelp("Limit for 99 % of the heartbeats.", valueName: "time"))
+    @Option("time", "Limit for 99 % of the heartbeats.")
     var heartbeatP99 = TimeArgument(milliseconds: 100)
 
-    @Option(help: ArgumentHelp("Limit for the slowest heartbeat.", valueName: "time"))
+    @Option("time", "Limit for the slowest heartbeat.")
     var heartbeatMax = TimeArgument(milliseconds: 1_000)
 
-    @Option(
-        help: ArgumentHelp(
-            "Limit for 99 % of the times from a change to a consumer.", valueName: "time"))
+    @Option("time", "Limit for 99 % of the times from a change to a consumer.")
     var changeP99 = TimeArgument(milliseconds: 1_000)
 
-    @Option(help: ArgumentHelp("Limit for the slowest change.", valueName: "time"))
+    @Option("time", "Limit for the slowest change.")
     var changeMax = TimeArgument(milliseconds: 5_000)
 
     func validate() throws {

@@ -19,8 +19,7 @@ struct AppsCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
-    @Option(help: ArgumentHelp("Only apps of this env. Default: all.", valueName: "name"))
-    var env: String?
+    @Option("name", "Only apps of this env. Default: all.") var env: String?
 
     @OptionGroup var nodes: NodeOptions
 

@@ -22,13 +22,9 @@ struct ConsumersCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
-    @Argument(help: ArgumentHelp("Name of the app.", valueName: "appid"))
-    var app: String?
+    @Argument("appid", "Name of the app.") var app: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Show the apps that this app reads, instead of consumers. Default: none.",
-            valueName: "appid"))
+    @Option("appid", "Show the apps that this app reads, instead of consumers. Default: none.")
     var of: String?
 
     @OptionGroup var env: EnvOptions

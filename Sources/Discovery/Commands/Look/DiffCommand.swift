@@ -24,14 +24,11 @@ struct DiffCommand: ClientCommand {
               3 a node does not respond   4 an address is wrong   64 wrong usage
             """)
 
-    @Argument(help: ArgumentHelp("Address of the first node.", valueName: "host:port"))
-    var first: String
+    @Argument("host:port", "Address of the first node.") var first: String
 
-    @Argument(help: ArgumentHelp("Address of the second node.", valueName: "host:port"))
-    var second: String
+    @Argument("host:port", "Address of the second node.") var second: String
 
-    @Flag(help: "Print JSON, one object per difference, with both instances.")
-    var json = false
+    @Flag("Print JSON, one object per difference, with both instances.") var json = false
 
     func carryOut() throws(CommandFailure) {
         let deadline = try Deadline.usual(seconds: HeldInstances.seconds)

@@ -24,37 +24,27 @@ struct EventsCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
-    @Argument(help: ArgumentHelp("Only events of this app. Default: all apps.", valueName: "appid"))
-    var app: String?
+    @Argument("appid", "Only events of this app. Default: all apps.") var app: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Only events of this env. Default: all envs, or DEPLOY_ENV if an app is given.",
-            valueName: "name"))
+    @Option("name", "Only events of this env. Default: all envs, or DEPLOY_ENV if an app is given.")
     var env: String?
 
     @Option(
-        help: ArgumentHelp(
-            "How far back to start, like 10m or 1d, or a date. Default: 1h; now with --follow.",
-            valueName: "time"))
+        "time", "How far back to start, like 10m or 1d, or a date. Default: 1h; now with --follow.")
     var since: MomentArgument?
 
-    @Option(
-        help: ArgumentHelp(
-            "Where to end, like --since, whose default is then 1h earlier. Default: now.",
-            valueName: "time"))
+    @Option("time", "Where to end, like --since, whose default is then 1h earlier. Default: now.")
     var until: MomentArgument?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Only these events, separated by commas: registration, update, removal, health, drain, \
-            rule, or a kind that --json shows. Default: all.
-            """, valueName: "kinds"))
+        "kinds",
+        """
+        Only these events, separated by commas: registration, update, removal, health, drain, \
+        rule, or a kind that --json shows. Default: all.
+        """)
     var kind: [String] = []
 
-    @Flag(help: "Keep printing events as they happen. Press Ctrl-C to stop.")
-    var follow = false
+    @Flag("Keep printing events as they happen. Press Ctrl-C to stop.") var follow = false
 
     @OptionGroup var nodes: NodeOptions
 

@@ -30,28 +30,22 @@ struct FetchCommand: ClientCommand {
 
     @OptionGroup var env: EnvOptions
 
-    @Option(help: ArgumentHelp("Only instances in this zone. Default: all.", valueName: "name"))
-    var zone: String?
+    @Option("name", "Only instances in this zone. Default: all.") var zone: String?
 
     @Option(
-        help: """
-            Only instances with this status: up takes traffic, waiting does not. Default: up, or \
-            all in a search.
-            """)
+        "status",
+        """
+        Only instances with this status: up takes traffic, waiting does not. Default: up, or \
+        all in a search.
+        """)
     var status: Status?
 
-    @Option(
-        help: ArgumentHelp(
-            "Search for instances at this host, like 10.1.2.3 or 10.1.2.3:8080.", valueName: "host")
-    )
+    @Option("host", "Search for instances at this host, like 10.1.2.3 or 10.1.2.3:8080.")
     var address: String?
 
-    @Option(help: ArgumentHelp("Search for instances of this version.", valueName: "version"))
-    var appVersion: String?
+    @Option("version", "Search for instances of this version.") var appVersion: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Search for instances in these states, like failing,drained.", valueName: "states"))
+    @Option("states", "Search for instances in these states, like failing,drained.")
     var state: [String] = []
 
     @OptionGroup var nodes: NodeOptions

@@ -27,20 +27,17 @@ struct TopCommand: ClientCommand {
             """)
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Admin port of a node, or several separated by commas. Default: the environment \
-            variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Admin port of a node, or several separated by commas. Default: the environment \
+        variable DISCOVERY_ADMIN, else 127.0.0.1:7172.
+        """)
     var admin: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Time between two updates, like 500ms, 2s or 1m.", valueName: "time"))
+    @Option("time", "Time between two updates, like 500ms, 2s or 1m.")
     var interval = TimeArgument(milliseconds: 2_000)
 
-    @Flag(help: "Measure for one second, print the result once, and exit.")
-    var once = false
+    @Flag("Measure for one second, print the result once, and exit.") var once = false
 
     @OptionGroup var format: OutputOptions
 

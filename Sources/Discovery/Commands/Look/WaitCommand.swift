@@ -24,16 +24,13 @@ struct WaitCommand: ClientCommand {
 
     @OptionGroup var app: AppOptions
 
-    @Option(help: ArgumentHelp("How many instances must count.", valueName: "count"))
-    var healthy = 1
+    @Option("count", "How many instances must count.") var healthy = 1
 
-    @Option(help: ArgumentHelp("Count only instances of this version.", valueName: "version"))
-    var appVersion: String?
+    @Option("version", "Count only instances of this version.") var appVersion: String?
 
-    @Option(help: ArgumentHelp("Count only instances in this zone.", valueName: "name"))
-    var zone: String?
+    @Option("name", "Count only instances in this zone.") var zone: String?
 
-    @Option(help: ArgumentHelp("The longest wait, like 30s or 5m.", valueName: "time"))
+    @Option("time", "The longest wait, like 30s or 5m.")
     var timeout = TimeArgument(milliseconds: 300_000)
 
     @OptionGroup var env: EnvOptions

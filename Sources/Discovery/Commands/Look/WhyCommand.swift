@@ -29,8 +29,7 @@ struct WhyCommand: ClientCommand {
 
     @OptionGroup var env: EnvOptions
 
-    @Flag(help: "Keep printing events as they happen. Press Ctrl-C to stop.")
-    var follow = false
+    @Flag("Keep printing events as they happen. Press Ctrl-C to stop.") var follow = false
 
     @OptionGroup var nodes: NodeOptions
 

@@ -27,11 +27,11 @@ struct ReloadCommand: ClientCommand {
             """)
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Admin ports of the nodes, separated by commas. Default: the environment variable \
-            DISCOVERY_ADMIN, else 127.0.0.1:7172.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Admin ports of the nodes, separated by commas. Default: the environment variable \
+        DISCOVERY_ADMIN, else 127.0.0.1:7172.
+        """)
     var admin: String?
 
     @OptionGroup var format: OutputOptions

@@ -22,7 +22,7 @@ struct UpgradeCheckCommand: ClientCommand {
               64 wrong usage
             """)
 
-    @Option(help: "The expected number of nodes. Default: as many as are registered.")
+    @Option("count", "The expected number of nodes. Default: as many as are registered.")
     var count: Int?
 
     @OptionGroup var nodes: NodeOptions

@@ -27,27 +27,22 @@ struct RegisterCommand: ClientCommand {
 
     @OptionGroup var instance: InstanceOptions
 
-    @Option(
-        help: ArgumentHelp(
-            "Address with its scheme. Repeat the flag for each address.",
-            valueName: "http://host:port"))
+    @Option("http://host:port", "Address with its scheme. Repeat the flag for each address.")
     var addr: [String]
 
-    @Option(help: "Status of the instance: up takes traffic, waiting does not.")
+    @Option("status", "Status of the instance: up takes traffic, waiting does not.")
     var status = StatusArgument.up
 
     @OptionGroup var registration: RegistrationOptions
 
-    @Flag(help: "Keep the instance without renewals, until it is deregistered.")
-    var permanent = false
+    @Flag("Keep the instance without renewals, until it is deregistered.") var permanent = false
 
     @Option(
-        help: ArgumentHelp(
-            "With --permanent and --check: deregister the instance when its checks have failed "
-                + "for this long, from 5s to 720h. If the checks time out for this long, the "
-                + "instance is unlisted. It is deregistered only once the time-outs have also "
-                + "lasted for registry.protection_ceiling_seconds.",
-            valueName: "time"))
+        "time",
+        "With --permanent and --check: deregister the instance when its checks have failed "
+            + "for this long, from 5s to 720h. If the checks time out for this long, the "
+            + "instance is unlisted. It is deregistered only once the time-outs have also "
+            + "lasted for registry.protection_ceiling_seconds.")
     var removeAfter: String?
 
     @OptionGroup var nodes: NodeOptions

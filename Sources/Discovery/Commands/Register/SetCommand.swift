@@ -21,13 +21,12 @@ struct SetCommand: ClientCommand {
 
     @OptionGroup var instance: InstanceOptions
 
-    @Option(help: "New status: up takes traffic, waiting does not. Default: no change.")
+    @Option("status", "New status: up takes traffic, waiting does not. Default: no change.")
     var status: StatusArgument?
 
     @Option(
-        help: ArgumentHelp(
-            "Metadata to change, like weight=5. Repeat the flag for each key. Default: no change.",
-            valueName: "key=value"))
+        "key=value",
+        "Metadata to change, like weight=5. Repeat the flag for each key. Default: no change.")
     var meta: [Pair] = []
 
     @OptionGroup var nodes: NodeOptions

@@ -22,11 +22,7 @@ struct XDSBootstrapCommand: ClientCommand {
               $ GRPC_XDS_BOOTSTRAP=xds.json python3 client.py
             """)
 
-    @Option(
-        help: ArgumentHelp(
-            "Hostname by which the dashboard knows the caller. Default: this machine's.",
-            valueName: "name"
-        ))
+    @Option("name", "Hostname by which the dashboard knows the caller. Default: this machine's.")
     var hostname: String?
 
     @OptionGroup var env: EnvOptions

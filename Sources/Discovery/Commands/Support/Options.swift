@@ -7,13 +7,13 @@ internal import DiscoveryWire
 /// Which nodes a command asks.
 struct NodeOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            """
-            Address of a registry node, or several separated by commas. The first node that \
-            responds is used. The address of a node behind a proxy may end with a path. For TLS, \
-            write https://host:port; discovery help forward lists the TLS variables. Default: the \
-            environment variable DISCOVERY_NODES, else 127.0.0.1:7171.
-            """, valueName: "host:port"))
+        "host:port",
+        """
+        Address of a registry node, or several separated by commas. The first node that \
+        responds is used. The address of a node behind a proxy may end with a path. For TLS, \
+        write https://host:port; discovery help forward lists the TLS variables. Default: the \
+        environment variable DISCOVERY_NODES, else 127.0.0.1:7171.
+        """)
     var server: String?
 
     /// `seconds`: see `Deadline.usual`.
@@ -76,8 +76,7 @@ extension RegistryConnection {
 
 /// Tables for people, or JSON for programs.
 struct OutputOptions: ParsableArguments {
-    @Flag(help: "Print JSON instead of text.")
-    var json = false
+    @Flag("Print JSON instead of text.") var json = false
 
     func show(_ tree: JSONTree) throws(CommandFailure) {
         try CommandOutput.write(line: tree.json)
@@ -93,19 +92,17 @@ struct OutputOptions: ParsableArguments {
 
 /// The app that a command is about.
 struct AppOptions: ParsableArguments {
-    @Argument(help: ArgumentHelp("Name of the app.", valueName: "appid"))
-    var appID: String
+    @Argument("appid", "Name of the app.") var appID: String
 }
 
 /// The instance that a command is about, behind its app: `discovery why demo.hello host-3`.
 struct HostOptions: ParsableArguments {
     @Argument(
-        help: ArgumentHelp(
-            """
-            Name of the instance in the app. The commands why, drain, undrain, set and cancel also \
-            take the ID of a Consul service.
-            """, valueName: "hostname"
-        ))
+        "hostname",
+        """
+        Name of the instance in the app. The commands why, drain, undrain, set and cancel also \
+        take the ID of a Consul service.
+        """)
     var hostname: String?
 }
 
@@ -121,8 +118,7 @@ struct AppsOptions: ParsableArguments {
 }
 
 struct AppNames: ParsableArguments {
-    @Argument(help: ArgumentHelp("Names of the apps.", valueName: "appid"))
-    var arguments: [String] = []
+    @Argument("appid", "Names of the apps.") var arguments: [String] = []
 
     /// Each name once. No name has a comma, so commas separate names too.
     var appIDs: [String] {
@@ -138,11 +134,11 @@ struct AppNames: ParsableArguments {
 /// The environment that an app is in.
 struct EnvOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            """
-            Deployment environment, like dev, uat or prod. Default: the environment variable \
-            DEPLOY_ENV, or dev for a trial node (discovery serve without settings).
-            """, valueName: "name"))
+        "name",
+        """
+        Deployment environment, like dev, uat or prod. Default: the environment variable \
+        DEPLOY_ENV, or dev for a trial node (discovery serve without settings).
+        """)
     var env: String?
 
     func value(at registry: RegistryConnection, seconds: Int? = nil) throws(CommandFailure)
@@ -174,11 +170,11 @@ struct EnvOptions: ParsableArguments {
 /// The zone that an instance or a caller is in.
 struct ZoneOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            """
-            Zone, like sh001. Default: the environment variable ZONE, else the zone of the node \
-            that responds.
-            """, valueName: "name"))
+        "name",
+        """
+        Zone, like sh001. Default: the environment variable ZONE, else the zone of the node \
+        that responds.
+        """)
     var zone: String?
 
     func value(at registry: RegistryConnection, seconds: Int? = nil) throws(CommandFailure)
@@ -260,8 +256,7 @@ extension API.Key {
 
 /// Makes a removal repeatable.
 struct RemovalOptions: ParsableArguments {
-    @Flag(help: "Exit with 0 if there is nothing to remove.")
-    var ifExists = false
+    @Flag("Exit with 0 if there is nothing to remove.") var ifExists = false
 
     func run(_ format: OutputOptions, _ remove: () throws(CommandFailure) -> Void)
         throws(CommandFailure)

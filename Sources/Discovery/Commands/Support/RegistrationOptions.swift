@@ -4,33 +4,27 @@ internal import DiscoveryWire
 
 /// The flags that `register` and `run` share. Checks and the lease become metadata.
 struct RegistrationOptions: ParsableArguments {
-    @Option(
-        name: .customLong("app-version"),
-        help: ArgumentHelp("Version of the program. Default: none.", valueName: "text"))
-    var version = ""
+    @Option("text", "Version of the program. Default: none.", name: "app-version") var version = ""
 
-    @Option(
-        help: ArgumentHelp(
-            "Metadata, like weight=20. Repeat the flag for each key. Default: none.",
-            valueName: "key=value"))
+    @Option("key=value", "Metadata, like weight=20. Repeat the flag for each key. Default: none.")
     var meta: [Pair] = []
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Health check that the registry makes. Give a URL (http, https, grpc, grpcs or tcp), or \
-            a TTL like ttl=30s. To check the instance's own address, give only a path like \
-            /health, or the word grpc or tcp. Options may follow: "/health interval=5s timeout=1s \
-            failures=3". Repeat the flag for each check.
-            """, valueName: "target"))
+        "target",
+        """
+        Health check that the registry makes. Give a URL (http, https, grpc, grpcs or tcp), or \
+        a TTL like ttl=30s. To check the instance's own address, give only a path like \
+        /health, or the word grpc or tcp. Options may follow: "/health interval=5s timeout=1s \
+        failures=3". Repeat the flag for each check.
+        """)
     var check: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            """
-            How long the instance stays registered without a renewal, from 5s to 1h. Default: the \
-            node's registry.lease_seconds.
-            """, valueName: "time"))
+        "time",
+        """
+        How long the instance stays registered without a renewal, from 5s to 1h. Default: the \
+        node's registry.lease_seconds.
+        """)
     var lease: String?
 
     /// Only HTTP has a form that is known here. Nodes split addresses at commas.

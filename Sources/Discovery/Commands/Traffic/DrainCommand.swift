@@ -29,16 +29,12 @@ struct DrainCommand: ClientCommand {
 
     @OptionGroup var instance: DrainOptions
 
-    @Option(
-        name: .customLong("for"),
-        help: ArgumentHelp(
-            "How long, like 30m or 2d, or until which date. At most a week.", valueName: "time"))
+    @Option("time", "How long, like 30m or 2d, or until which date. At most a week.", name: "for")
     var end: MomentArgument
 
-    @Option(help: ArgumentHelp("The reason, shown by discovery rules.", valueName: "text"))
-    var reason: String
+    @Option("text", "The reason, shown by discovery rules.") var reason: String
 
-    @Flag(help: "Drain the instance even if no other instance of its app takes traffic.")
+    @Flag("Drain the instance even if no other instance of its app takes traffic.")
     var force = false
 
     @OptionGroup var nodes: NodeOptions

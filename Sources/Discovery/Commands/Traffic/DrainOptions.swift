@@ -10,11 +10,11 @@ struct DrainOptions: ParsableArguments {
     @OptionGroup var env: EnvOptions
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Zone of the instance. Needed only if the hostname is in several zones, or not \
-            registered yet.
-            """, valueName: "name"))
+        "name",
+        """
+        Zone of the instance. Needed only if the hostname is in several zones, or not \
+        registered yet.
+        """)
     var zone: String?
 
     func validate() throws {

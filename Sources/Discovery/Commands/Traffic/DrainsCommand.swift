@@ -15,8 +15,7 @@ struct DrainsCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
-    @Option(help: ArgumentHelp("Only drains in this env. Default: all.", valueName: "name"))
-    var env: String?
+    @Option("name", "Only drains in this env. Default: all.") var env: String?
 
     @OptionGroup var nodes: NodeOptions
 

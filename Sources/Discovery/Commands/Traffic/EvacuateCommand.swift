@@ -22,32 +22,25 @@ struct EvacuateCommand: ClientCommand {
 
     // A target that a second value replaced would keep its traffic.
     @Option(
-        repetition: .refused,
-        help: ArgumentHelp(
-            "Zone to evacuate. With --machine, only the machine in this zone is evacuated.",
-            valueName: "name"))
+        "name", "Zone to evacuate. With --machine, only the machine in this zone is evacuated.",
+        repetition: .refused)
     var zone: String?
 
     @Option(
-        repetition: .refused,
-        help: ArgumentHelp(
-            """
-            Machine to evacuate: the host in its instances' addresses, their hostname, or the name \
-            of their Consul or Kubernetes node.
-            """, valueName: "host"))
+        "host",
+        """
+        Machine to evacuate: the host in its instances' addresses, their hostname, or the name \
+        of their Consul or Kubernetes node.
+        """,
+        repetition: .refused)
     var machine: String?
 
-    @Option(
-        name: .customLong("for"),
-        help: ArgumentHelp(
-            "How long, like 30m or 2d, or until which date. At most a week.", valueName: "time"))
+    @Option("time", "How long, like 30m or 2d, or until which date. At most a week.", name: "for")
     var length: MomentArgument?
 
-    @Flag(help: "End the evacuation now.")
-    var end = false
+    @Flag("End the evacuation now.") var end = false
 
-    @Flag(help: "Evacuate even if the node knows no such zone or machine.")
-    var force = false
+    @Flag("Evacuate even if the node knows no such zone or machine.") var force = false
 
     @OptionGroup var options: RuleOptions
 

@@ -4,13 +4,9 @@ internal import DiscoveryWire
 
 /// Which traffic rules a command lists.
 struct RuleListOptions: ParsableArguments {
-    @Argument(help: ArgumentHelp("Only those of this app.", valueName: "appid"))
-    var appID: String?
+    @Argument("appid", "Only those of this app.") var appID: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Only those of this env. Default: all envs, or DEPLOY_ENV if an app is given.",
-            valueName: "name"))
+    @Option("name", "Only those of this env. Default: all envs, or DEPLOY_ENV if an app is given.")
     var env: String?
 
     @OptionGroup var nodes: NodeOptions

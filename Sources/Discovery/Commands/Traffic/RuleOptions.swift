@@ -3,11 +3,9 @@ internal import DiscoveryWire
 
 /// The options of all commands that set or end a traffic rule.
 struct RuleOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The reason, shown with the traffic rule.", valueName: "text"))
-    var reason: String?
+    @Option("text", "The reason, shown with the traffic rule.") var reason: String?
 
-    @Flag(help: "Change nothing, and print the shares before and after.")
-    var dryRun = false
+    @Flag("Change nothing, and print the shares before and after.") var dryRun = false
 
     @OptionGroup var nodes: NodeOptions
 

@@ -19,16 +19,13 @@ struct ScheduleCommand: ParsableCommand {
 
     /// One app, or all apps of an env.
     struct Scope: ParsableArguments {
-        @Argument(help: ArgumentHelp("Name of the app.", valueName: "appid"))
-        var appID: String?
+        @Argument("appid", "Name of the app.") var appID: String?
 
-        @Flag(help: "All apps of the env that have no spill-over of their own.")
-        var allApps = false
+        @Flag("All apps of the env that have no spill-over of their own.") var allApps = false
 
         @OptionGroup var env: EnvOptions
 
-        @Option(help: ArgumentHelp("The zone of the callers.", valueName: "zone"))
-        var from: String?
+        @Option("zone", "The zone of the callers.") var from: String?
 
         func validate() throws {
             if allApps == (appID != nil) {
@@ -66,24 +63,18 @@ struct ScheduleCommand: ParsableCommand {
 
         @OptionGroup var scope: Scope
 
-        @Option(
-            help: ArgumentHelp(
-                "Each zone's share of the requests, like sh001=3,sh002=1.", valueName: "shares"))
+        @Option("shares", "Each zone's share of the requests, like sh001=3,sh002=1.")
         var to: [String] = []
 
-        @Option(
-            help: ArgumentHelp(
-                "The threshold, from 1 to 100. 0 turns the spill-over off.", valueName: "percent"))
+        @Option("percent", "The threshold, from 1 to 100. 0 turns the spill-over off.")
         var spillOver: String?
 
         @Option(
-            name: .customLong("for"),
-            help: ArgumentHelp(
-                "How long, like 2h, or until which date. At most a week. Default: no end.",
-                valueName: "time"))
+            "time", "How long, like 2h, or until which date. At most a week. Default: no end.",
+            name: "for")
         var length: MomentArgument?
 
-        @Flag(help: "Set the traffic rule even if the node knows no such app, env or zone.")
+        @Flag("Set the traffic rule even if the node knows no such app, env or zone.")
         var force = false
 
         @OptionGroup var options: RuleOptions
@@ -124,8 +115,7 @@ struct ScheduleCommand: ParsableCommand {
 
         @OptionGroup var scope: Scope
 
-        @Flag(help: "End only the spill-over.")
-        var spillOver = false
+        @Flag("End only the spill-over.") var spillOver = false
 
         @OptionGroup var options: RuleOptions
 

@@ -25,23 +25,21 @@ struct SplitCommand: ParsableCommand {
 
         @OptionGroup var env: EnvOptions
 
-        @Option(
-            help: ArgumentHelp("Up to 8 percentages, like 2=5 or 2=5,3=1.", valueName: "shares"))
-        var to: [String] = []
+        @Option("shares", "Up to 8 percentages, like 2=5 or 2=5,3=1.") var to: [String] = []
 
         @Option(
-            help: ArgumentHelp(
-                """
-                What tells the instances apart: version, or meta.NAME for a metadata key. A new \
-                split is by version without it.
-                """, valueName: "key"))
+            "key",
+            """
+            What tells the instances apart: version, or meta.NAME for a metadata key. A new \
+            split is by version without it.
+            """)
         var by: String?
 
         @Flag(
-            help: """
-                Set the split even if a version with a share has no instance, or if an instance \
-                would get more than three times the requests that it gets without a split.
-                """)
+            """
+            Set the split even if a version with a share has no instance, or if an instance \
+            would get more than three times the requests that it gets without a split.
+            """)
         var force = false
 
         @OptionGroup var options: RuleOptions

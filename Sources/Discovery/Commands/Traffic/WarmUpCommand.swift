@@ -20,11 +20,9 @@ struct WarmUpCommand: ParsableCommand {
 
     /// One app, or all apps of an env.
     struct Scope: ParsableArguments {
-        @Argument(help: ArgumentHelp("Name of the app.", valueName: "appid"))
-        var appID: String?
+        @Argument("appid", "Name of the app.") var appID: String?
 
-        @Flag(help: "All apps of the env that have no warm-up of their own.")
-        var allApps = false
+        @Flag("All apps of the env that have no warm-up of their own.") var allApps = false
 
         @OptionGroup var env: EnvOptions
 
@@ -56,14 +54,10 @@ struct WarmUpCommand: ParsableCommand {
 
         @OptionGroup var scope: Scope
 
-        @Option(
-            help: ArgumentHelp(
-                "From 30s to 1h. 0s exempts an app from the warm-up of its env.", valueName: "time")
-        )
+        @Option("time", "From 30s to 1h. 0s exempts an app from the warm-up of its env.")
         var over: TimeArgument
 
-        @Flag(help: "Set the warm-up even if the node knows no such app or env.")
-        var force = false
+        @Flag("Set the warm-up even if the node knows no such app or env.") var force = false
 
         @OptionGroup var options: RuleOptions
 

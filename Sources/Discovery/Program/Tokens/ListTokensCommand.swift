@@ -18,11 +18,9 @@ struct ListTokensCommand: ClientCommand {
               shop-team  9f86d081  prod/shop.*  *     no        -
             """)
 
-    @Option(help: ArgumentHelp("ACL file to read.", valueName: "path"))
-    var file: String
+    @Option("path", "ACL file to read.") var file: String
 
-    @Flag(help: "Print JSON instead of text.")
-    var json = false
+    @Flag("Print JSON instead of text.") var json = false
 
     func carryOut() throws(CommandFailure) {
         let entries = try TokenCommand.explaining { () throws(ConfigurationProblems) in

@@ -26,41 +26,33 @@ struct NewTokenCommand: ClientCommand {
               6b0c…
             """)
 
-    @Argument(help: ArgumentHelp("Name of the team or program.", valueName: "name"))
-    var name: String
+    @Argument("name", "Name of the team or program.") var name: String
 
     @Option(
-        help: ArgumentHelp(
-            "App that the token may write, like prod/shop.api or 'prod/shop.*'. May be repeated.",
-            valueName: "env/appid"))
+        "env/appid",
+        "App that the token may write, like prod/shop.api or 'prod/shop.*'. May be repeated.")
     var write: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            """
-            App that the token may read, in the same form as --write. With '*', or without this \
-            option, the token may read every app. Once any token is limited to some apps, clients \
-            without a token may read only the apps in the ACL file's table [others].
-            """,
-            valueName: "env/appid"))
+        "env/appid",
+        """
+        App that the token may read, in the same form as --write. With '*', or without this \
+        option, the token may read every app. Once any token is limited to some apps, clients \
+        without a token may read only the apps in the ACL file's table [others].
+        """)
     var read: [String] = []
 
     @Flag(
-        name: .customLong("operator"),
-        help: "Let the token drain any instance, evacuate zones and set any traffic rule.")
+        "Let the token drain any instance, evacuate zones and set any traffic rule.",
+        name: "operator")
     var isOperator = false
 
-    @Option(
-        help: ArgumentHelp(
-            "First day (UTC) on which the token no longer works, like 2027-06-01.",
-            valueName: "day"))
+    @Option("day", "First day (UTC) on which the token no longer works, like 2027-06-01.")
     var expires: String?
 
-    @Option(help: ArgumentHelp("ACL file to add the token to.", valueName: "path"))
-    var file: String?
+    @Option("path", "ACL file to add the token to.") var file: String?
 
-    @Flag(help: "Print the token and the lines as JSON, on stdout.")
-    var json = false
+    @Flag("Print the token and the lines as JSON, on stdout.") var json = false
 
     func validate() throws { if file == "" { throw ValidationError("--file needs a path.") } }
 

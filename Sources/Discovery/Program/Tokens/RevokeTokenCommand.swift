@@ -22,26 +22,18 @@ struct RevokeTokenCommand: ClientCommand {
               the token 60303ae2 of shop-team stays valid
             """)
 
-    @Argument(help: ArgumentHelp("Name of the team or program.", valueName: "name"))
-    var name: String
+    @Argument("name", "Name of the team or program.") var name: String
 
-    @Argument(
-        help: ArgumentHelp(
-            "ID from discovery token list. Needed only if the name has several tokens.",
-            valueName: "id"))
+    @Argument("id", "ID from discovery token list. Needed only if the name has several tokens.")
     var id: String?
 
-    @Flag(help: "Revoke all tokens of the name but the first in the file.")
-    var old = false
+    @Flag("Revoke all tokens of the name but the first in the file.") var old = false
 
-    @Flag(help: "Revoke all tokens of the name.")
-    var all = false
+    @Flag("Revoke all tokens of the name.") var all = false
 
-    @Option(help: ArgumentHelp("ACL file to change.", valueName: "path"))
-    var file: String
+    @Option("path", "ACL file to change.") var file: String
 
-    @Flag(help: "Print the revoked and the kept IDs as JSON.")
-    var json = false
+    @Flag("Print the revoked and the kept IDs as JSON.") var json = false
 
     func validate() throws {
         if [id != nil, old, all].count(where: \.self) > 1 {

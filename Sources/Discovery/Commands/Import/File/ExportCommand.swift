@@ -19,8 +19,7 @@ struct ExportCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
-    @Option(help: ArgumentHelp("Only instances of this env. Default: all.", valueName: "name"))
-    var env: String?
+    @Option("name", "Only instances of this env. Default: all.") var env: String?
 
     @OptionGroup var nodes: NodeOptions
 

@@ -24,17 +24,12 @@ struct ImportCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
-    @Argument(
-        help: ArgumentHelp(
-            "File with the output of discovery export, or - for the standard input.",
-            valueName: "file"))
+    @Argument("file", "File with the output of discovery export, or - for the standard input.")
     var file: String
 
-    @Flag(help: "Also register the instances that differ from the file.")
-    var update = false
+    @Flag("Also register the instances that differ from the file.") var update = false
 
-    @Flag(help: "Change nothing, and print the differences.")
-    var dryRun = false
+    @Flag("Change nothing, and print the differences.") var dryRun = false
 
     @OptionGroup var nodes: NodeOptions
 

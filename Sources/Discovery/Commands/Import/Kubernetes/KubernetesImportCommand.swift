@@ -22,45 +22,40 @@ struct KubernetesImportCommand: ClientCommand {
             \(CommandFailure.exitCodes)
             """)
 
-    @Option(
-        help: ArgumentHelp(
-            "Name of this Kubernetes cluster. Each cluster needs its own name.", valueName: "name"))
+    @Option("name", "Name of this Kubernetes cluster. Each cluster needs its own name.")
     var cluster: String
 
-    @Option(help: ArgumentHelp("Import only this namespace. Default: all.", valueName: "name"))
-    var namespace: String?
+    @Option("name", "Import only this namespace. Default: all.") var namespace: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Map a Kubernetes zone to a registry zone, like us-east-1a=sh001. May be repeated.",
-            valueName: "from=to"))
+        "from=to",
+        "Map a Kubernetes zone to a registry zone, like us-east-1a=sh001. May be repeated.")
     var zoneMap: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Zone of the pods that --zone-map does not cover. Default: the environment variable \
-            ZONE, else their zone in Kubernetes, else "default".
-            """, valueName: "name"))
+        "name",
+        """
+        Zone of the pods that --zone-map does not cover. Default: the environment variable \
+        ZONE, else their zone in Kubernetes, else "default".
+        """)
     var zone: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Map a namespace to an env, like staging=test. May be repeated. All other pods are in \
-            --env.
-            """, valueName: "namespace=env"))
+        "namespace=env",
+        """
+        Map a namespace to an env, like staging=test. May be repeated. All other pods are in \
+        --env.
+        """)
     var envMap: [String] = []
 
     @OptionGroup var api: KubernetesOptions
 
-    @Option(help: ArgumentHelp("Address to serve metrics on.", valueName: "host:port"))
-    var metrics: String?
+    @Option("host:port", "Address to serve metrics on.") var metrics: String?
 
-    @Flag(help: "Deregister all imported pods even if no labelled Service is found.")
+    @Flag("Deregister all imported pods even if no labelled Service is found.")
     var allowMassCancel = false
 
-    @Flag(help: "Deregister all pods imported with this --cluster and --namespace, and exit.")
+    @Flag("Deregister all pods imported with this --cluster and --namespace, and exit.")
     var prune = false
 
     @OptionGroup var env: EnvOptions

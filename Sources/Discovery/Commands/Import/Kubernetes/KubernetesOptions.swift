@@ -5,20 +5,12 @@ internal import DiscoveryShared
 /// How to reach the API server. A pod needs none of these.
 struct KubernetesOptions: ParsableArguments {
     @Option(
-        help: ArgumentHelp(
-            "Address of the API server. Default: the API server of the importer's own cluster.",
-            valueName: "url"))
+        "url", "Address of the API server. Default: the API server of the importer's own cluster.")
     var api: String?
 
-    @Option(
-        name: .customLong("api-ca"),
-        help: ArgumentHelp("PEM file with the API server's CA.", valueName: "file"))
-    var authority: String?
+    @Option("file", "PEM file with the API server's CA.", name: "api-ca") var authority: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "File with a token for the API server. It is read for each request.", valueName: "file")
-    )
+    @Option("file", "File with a token for the API server. It is read for each request.")
     var apiTokenFile: String?
 
     private static let account = "/var/run/secrets/kubernetes.io/serviceaccount"

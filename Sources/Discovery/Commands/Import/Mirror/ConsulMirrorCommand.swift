@@ -19,17 +19,11 @@ struct ConsulMirrorCommand: ClientCommand {
             \(MirrorCommand.exitCodes)
             """)
 
-    @Argument(
-        help: ArgumentHelp("Address of an agent, like http://10.0.0.1:8500.", valueName: "url"))
-    var url: String
+    @Argument("url", "Address of an agent, like http://10.0.0.1:8500.") var url: String
 
-    @Option(help: ArgumentHelp("Data centre to copy. Default: the agent's own.", valueName: "name"))
-    var dc: String?
+    @Option("name", "Data centre to copy. Default: the agent's own.") var dc: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "File with Consul's token. It is read for each request.", valueName: "file"))
-    var tokenFile: String?
+    @Option("file", "File with Consul's token. It is read for each request.") var tokenFile: String?
 
     @OptionGroup var access: SourceOptions
 

@@ -16,10 +16,7 @@ struct EurekaMirrorCommand: ClientCommand {
             \(MirrorCommand.exitCodes)
             """)
 
-    @Argument(
-        help: ArgumentHelp(
-            "One URL of defaultZone, like http://10.0.0.1:8761/eureka.", valueName: "url"))
-    var url: String
+    @Argument("url", "One URL of defaultZone, like http://10.0.0.1:8761/eureka.") var url: String
 
     @OptionGroup var access: SourceOptions
 

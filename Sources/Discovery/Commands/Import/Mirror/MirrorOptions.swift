@@ -3,48 +3,42 @@ internal import DiscoveryWire
 
 /// What a mirror copies, and where to.
 struct MirrorOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Copy only this service, like web or shop-*. May be repeated. Default: all.",
-            valueName: "name"))
+    @Option("name", "Copy only this service, like web or shop-*. May be repeated. Default: all.")
     var service: [String] = []
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Name of the source. Each source in one env needs its own name. Default: Consul's data \
-            centre, or eureka.
-            """, valueName: "name"))
+        "name",
+        """
+        Name of the source. Each source in one env needs its own name. Default: Consul's data \
+        centre, or eureka.
+        """)
     var name: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Zone of the copies. Default: the zone with the name of Consul's data centre, else the \
-            environment variable ZONE, else the only zone of the copies or of the cluster. A \
-            Eureka instance whose metadata names a zone of the cluster joins that zone.
-            """, valueName: "name"))
+        "name",
+        """
+        Zone of the copies. Default: the zone with the name of Consul's data centre, else the \
+        environment variable ZONE, else the only zone of the copies or of the cluster. A \
+        Eureka instance whose metadata names a zone of the cluster joins that zone.
+        """)
     var zone: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            How long to keep a copy that the source lacks but has not reported as removed, as \
-            after a restart. Only time in which the source lists other instances counts.
-            """, valueName: "time"))
+        "time",
+        """
+        How long to keep a copy that the source lacks but has not reported as removed, as \
+        after a restart. Only time in which the source lists other instances counts.
+        """)
     var keepMissing = TimeArgument(milliseconds: 300_000)
 
-    @Option(help: ArgumentHelp("Address to serve metrics on.", valueName: "host:port"))
-    var metrics: String?
+    @Option("host:port", "Address to serve metrics on.") var metrics: String?
 
-    @Flag(help: "Change nothing, print the differences, and exit with 1 if there are any.")
+    @Flag("Change nothing, print the differences, and exit with 1 if there are any.")
     var dryRun = false
 
-    @Flag(help: "Deregister the copies of this source, and exit.")
-    var prune = false
+    @Flag("Deregister the copies of this source, and exit.") var prune = false
 
-    @Flag(help: "With --prune, also deregister the copies that take traffic.")
-    var force = false
+    @Flag("With --prune, also deregister the copies that take traffic.") var force = false
 
     @OptionGroup var env: EnvOptions
 

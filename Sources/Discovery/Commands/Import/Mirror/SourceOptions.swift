@@ -6,16 +6,10 @@ internal import DiscoveryWire
 
 /// How a mirror proves itself to its source, and the source to the mirror.
 struct SourceOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "File with the password of the user in the URL. It is read for each request.",
-            valueName: "file"))
+    @Option("file", "File with the password of the user in the URL. It is read for each request.")
     var passwordFile: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "PEM file with the source's CA. Default: the system's CAs.", valueName: "file"))
-    var ca: String?
+    @Option("file", "PEM file with the source's CA. Default: the system's CAs.") var ca: String?
 
     /// `variables`: how the names of the source's own variables begin.
     func server(_ kind: String, at url: String, variables: String?) throws(CommandFailure)

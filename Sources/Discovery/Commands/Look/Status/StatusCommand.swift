@@ -20,7 +20,7 @@ struct StatusCommand: ClientCommand {
               4 a setting is wrong   64 wrong usage
             """)
 
-    @Option(help: "The expected number of nodes. Default: as many as are registered.")
+    @Option("count", "The expected number of nodes. Default: as many as are registered.")
     var count: Int?
 
     @OptionGroup var nodes: NodeOptions

@@ -34,16 +34,15 @@ struct ForwardCommand: ClientCommand {
 
     @OptionGroup var nodes: NodeOptions
 
-    @Option(help: ArgumentHelp("Address to serve on.", valueName: "host:port"))
-    var listen = "\(ServerAddress.defaultNode)"
+    @Option("host:port", "Address to serve on.") var listen = "\(ServerAddress.defaultNode)"
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Folder in which the last lists and the undelivered writes survive a restart, or none. \
-            Default: a folder named by --listen, under $STATE_DIRECTORY, $XDG_STATE_HOME/discovery \
-            or ~/.local/state/discovery.
-            """, valueName: "folder"))
+        "folder",
+        """
+        Folder in which the last lists and the undelivered writes survive a restart, or none. \
+        Default: a folder named by --listen, under $STATE_DIRECTORY, $XDG_STATE_HOME/discovery \
+        or ~/.local/state/discovery.
+        """)
     var state: String?
 
     func carryOut() throws(CommandFailure) {

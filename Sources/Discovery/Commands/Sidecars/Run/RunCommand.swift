@@ -39,33 +39,31 @@ struct RunCommand: ClientCommand {
     @OptionGroup var instance: InstanceOptions
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Address of the program with its scheme. Repeat the flag for each address. The program \
-            is registered as soon as the first address accepts connections.
-            """, valueName: "http://host:port"))
+        "http://host:port",
+        """
+        Address of the program with its scheme. Repeat the flag for each address. The program \
+        is registered as soon as the first address accepts connections.
+        """)
     var addr: [String]
 
     @OptionGroup var registration: RegistrationOptions
 
-    @Flag(help: "Connect to the program's port every second.")
-    var watch = true
+    @Flag("Connect to the program's port every second.") var watch = true
 
-    @Flag(help: "Register the program even if another process, such as a proxy, owns its port.")
+    @Flag("Register the program even if another process, such as a proxy, owns its port.")
     var sharedPort = false
 
     @Option(
-        help: ArgumentHelp(
-            """
-            How long the program runs on after it is taken out of traffic, like 500ms, 2s or 1m.
-            """, valueName: "time"))
+        "time",
+        """
+        How long the program runs on after it is taken out of traffic, like 500ms, 2s or 1m.
+        """)
     var grace = TimeArgument(milliseconds: 1_000)
 
     @OptionGroup var nodes: NodeOptions
 
     @Argument(
-        parsing: .postTerminator,
-        help: ArgumentHelp("The program to run and its arguments, after --.", valueName: "program"))
+        "program", "The program to run and its arguments, after --.", parsing: .postTerminator)
     var program: [String]
 
     func validate() throws {

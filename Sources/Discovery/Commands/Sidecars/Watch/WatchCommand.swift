@@ -52,49 +52,37 @@ struct WatchCommand: ClientCommand {
     @OptionGroup var env: EnvOptions
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Write only the instances that a caller in this zone uses. Default: the environment \
-            variable ZONE, else all instances are written.
-            """, valueName: "name"))
+        "name",
+        """
+        Write only the instances that a caller in this zone uses. Default: the environment \
+        variable ZONE, else all instances are written.
+        """)
     var zone: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Scheme of the addresses to write. Default: http.", valueName: "name"))
-    var scheme: String?
+    @Option("name", "Scheme of the addresses to write. Default: http.") var scheme: String?
 
-    @Option(help: ArgumentHelp("Template for the file of --output.", valueName: "file"))
-    var template: String?
+    @Option("file", "Template for the file of --output.") var template: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "File to write and keep up to date. Default: none, changes are printed.",
-            valueName: "file"))
+    @Option("file", "File to write and keep up to date. Default: none, changes are printed.")
     var output: String?
 
     @Option(
-        help: ArgumentHelp(
-            "Shell command to run after each replacement, and once at the start. Default: none.",
-            valueName: "command"))
+        "command",
+        "Shell command to run after each replacement, and once at the start. Default: none.")
     var exec: String?
 
     @Option(
-        help: ArgumentHelp(
-            """
-            Shortest time between two replacements of the file, like 500ms, 2s or 1m. Many \
-            changes in that time cause only one replacement. Default: 500ms.
-            """, valueName: "time"))
+        "time",
+        """
+        Shortest time between two replacements of the file, like 500ms, 2s or 1m. Many \
+        changes in that time cause only one replacement. Default: 500ms.
+        """)
     var pause: TimeArgument?
 
-    @Option(
-        help: ArgumentHelp(
-            "Scale an app's weights down to this maximum. Default: 256, HAProxy's limit.",
-            valueName: "number"))
+    @Option("number", "Scale an app's weights down to this maximum. Default: 256, HAProxy's limit.")
     var weightMax: Int32?
 
-    @Flag(help: "Write values to the file without checking them.")
-    var raw = false
+    @Flag("Write values to the file without checking them.") var raw = false
 
     @OptionGroup var nodes: NodeOptions
 
