@@ -9,6 +9,8 @@ struct AbsenceTests {
     private var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false, patience: .minute)
     private var registry: [ImportKey: WantedInstance] = [:]
     private var now = Instant(0)
+    private var url: String?
+    private var writeCount = 0
 
     private static func key(_ app: String) -> ImportKey {
         ImportKey(app: app, zone: "z", hostname: "h")
@@ -31,11 +33,49 @@ struct AbsenceTests {
         while case let writes = reconciler.takeWrites(at: now), !writes.isEmpty {
             for write in writes {
                 registry[write.key] = write.result
+                registry[write.key]?.sourceURL = url
+                writeCount += 1
                 _ = reconciler.note(write, isDone: true)
             }
         }
         reconciler.endRound()
         return registry.keys.map(\.app).sorted()
+    }
+
+    private mutating func startMirror(of url: String?, isNamed: Bool = false) {
+        self.url = url
+        let source = url.map { SourceURL(text: $0, isNamed: isNamed) }
+        reconciler = Reconciler(allowsMassCancel: false, patience: .minute, url: source)
+    }
+
+    @Test(arguments: [false, true])
+    mutating func `only a mirror with a name removes the copies of another URL`(isNamed: Bool) {
+        startMirror(of: "one")
+        round(["a"])
+        startMirror(of: "two", isNamed: isNamed)
+        #expect(round(["b"], lasting: .hour) == (isNamed ? ["b"] : ["a", "b"]))
+        #expect(reconciler.digest == registry.reduce(0) { $0 ^ $1.value.digest(as: $1.key) })
+    }
+
+    @Test mutating func `a copy that both URLs list is written once, and goes with its instance`() {
+        startMirror(of: "one")
+        round(["a", "b"])
+        startMirror(of: "two")
+        round(["a", "b"])
+        #expect(registry.values.allSatisfy { $0.sourceURL == "two" } && writeCount == 4)
+        registry[Self.key("b")]?.sourceURL = "one"
+        round(["a", "b"])
+        #expect(writeCount == 4 && round(["a"], removed: ["b"]) == ["a"])
+    }
+
+    @Test
+    mutating func `a copy without a URL goes, unless another mirror has claimed it meanwhile`() {
+        round(["a", "b", "c"])
+        startMirror(of: "one")
+        round(["a"])
+        #expect(registry[Self.key("a")]?.sourceURL == "one")
+        registry[Self.key("b")]?.sourceURL = "two"
+        #expect(round(["a"], lasting: .hour) == ["a", "b"])
     }
 
     @Test mutating func `a reported removal takes effect at once, also after a partition`() {

@@ -3,7 +3,8 @@
 Each second one instance comes and one goes, and the stand-in restarts empty from time to time.
 Those of `STEADY` never change. The provider of one of them keeps moving to the nodes and back.
 The providers of `BESIDE` stay registered at the nodes and out of traffic, while the stand-in calls
-them healthy and keeps changing their metadata, so that the mirror rewrites their copies.
+them healthy and keeps changing their metadata, so that the mirror rewrites their copies. The
+copy `FOREIGN` is of a mirror with another URL, and must stay.
 """
 import contextlib
 import itertools
@@ -23,6 +24,7 @@ MACHINE = SHARED_MACHINES[1]
 STEADY = [1, 2, 3]
 MIGRANT = STEADY[0]
 DRAINED, FAILING = BESIDE = [4, 5]
+FOREIGN = 6
 # At the start of each so many seconds, the stand-in refills with one instance a second.
 RESTART_PERIOD = 25
 KEEP_MISSING = "12s"
@@ -49,6 +51,10 @@ def register_beside(operators: Operators) -> list[str]:
     with operators.network.on(MACHINE):
         for port in BESIDE:
             write(NODES[0], "register", port)
+    connect(NODES[0], 1).register(
+        APP, f"i{FOREIGN}~mirror.eureka", f"http://{host_of(FOREIGN)}:{FOREIGN}", ZONES[0],
+        {"discovery.lease": "permanent", "discovery.source": "mirror/eureka",
+         "discovery.source_url": "http://other.invalid:80/eureka"})
     drain = {"env": ENV, "appid": APP, "zone": ZONES[0], "hostname": f"own-{DRAINED}",
              "seconds": "3600", "reason": "chaos"}
     operators.give("drain", drain, itertools.repeat(NODES[0]))
@@ -134,14 +140,15 @@ class Mirror:
     def require_steady(self, node: str) -> None:
         while self.clock.sleep(0.5):
             with contextlib.suppress(OSError, Refused):
-                ports = [port for port in self.listed(node) if port in STEADY + self.kept_out]
-                if ports != STEADY:
+                wanted = [*STEADY, FOREIGN]
+                ports = [port for port in self.listed(node) if port in wanted + self.kept_out]
+                if ports != wanted:
                     raise RuntimeError(f"{node} lists the mirrored ports {ports}, and not "
-                                       f"{STEADY}, at {self.clock.now():.1f} s")
+                                       f"{wanted}, at {self.clock.now():.1f} s")
 
     def unsettled(self) -> list[str]:
         """Stops the changes. The nodes that list other instances than the stand-in."""
         self.is_changing = False
-        wanted = [port for port in self.ports(self.version) if port not in self.kept_out]
+        wanted = sorted({*self.ports(self.version), FOREIGN} - set(self.kept_out))
         return [f"{node} lists the mirrored ports {listed}, and not {wanted}" for node in NODES
                 if (listed := self.listed(node)) != wanted]

@@ -96,6 +96,19 @@ def test_clients_get_the_same_apps_from_both(programs, node):
     assert not any("of-the-nodes" in str(headers) for headers in eureka.requests)
 
 
+def test_mirrors_without_a_name_leave_each_others_copies_alone(programs, node):
+    sources = [Eureka().show(shop(app=app)) for app in ("ONE", "TWO")]
+    mirrors = [Mirror(programs, "eureka", each.url, node, "--keep-missing", "1s") for each in sources]
+    for mirror, other in zip(mirrors, reversed(sources), strict=True):
+        mirror.says(f"leaving the copies of {other.url} alone")
+    sources[0].await_reads(4)
+    assert listed(node, "one") and listed(node, "two")
+    assert once("eureka", sources[0].url, node, "--dry-run").returncode == 0
+    mirrors[0].stop()
+    assert once("eureka", sources[0].url, node, "--prune", "--force").returncode == 0
+    assert not listed(node, "one") and listed(node, "two")
+
+
 def test_a_list_that_is_cut_off_behind_known_instances_removes_nothing(programs, node):
     records = [shop(instanceId=f"i{number}") for number in range(3)]
     eureka = Eureka().show(*records)

@@ -4,6 +4,8 @@ package import DiscoveryCore
 package enum Imports {
     /// The metadata key that names the importer which an instance belongs to.
     package static let sourceKey = Declarations.importerKey
+    /// The metadata key by which a mirror's copy names the URL of its source.
+    package static let urlKey = "discovery.source_url"
 
     /// The exclusive or of these tells an importer whether a node has what it has written.
     /// `texts`: appid, zone, hostname, and each address.

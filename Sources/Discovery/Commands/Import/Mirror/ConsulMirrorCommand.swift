@@ -45,7 +45,9 @@ struct ConsulMirrorCommand: ClientCommand {
         }
         let tenancy = [("ns", "CONSUL_NAMESPACE"), ("partition", "CONSUL_PARTITION")]
             .compactMap { parameter, variable in Environment[variable].map { (parameter, $0) } }
-        try mirror.run(as: options.name ?? datacenter, inZone: datacenter) { rules in
+        let query =
+            tenancy.isEmpty ? "" : "?" + tenancy.map { "\($0)=\($1)" }.joined(separator: "&")
+        try mirror.run(as: options.name ?? datacenter, inZone: datacenter, query: query) { rules in
             let api = ConsulAPI(server: server, datacenter: datacenter, tenancy: tenancy)
             return ConsulSource(api, rules, isFollowing: options.isFollowing)
         }

@@ -46,14 +46,19 @@ struct Mirror {
         }
     }
 
-    /// `name`: that of the source. `sourceZone`: the zone that all records name.
+    /// `name`: that of the source. `sourceZone`: the zone that all records name. `query`: what
+    /// else than the URL selects the source.
     func run(
-        as name: String, inZone sourceZone: String?, _ makeSource: (CopyRules) -> some MirrorSource
+        as name: String, inZone sourceZone: String?, query: String = "",
+        _ makeSource: (CopyRules) -> some MirrorSource
     ) throws(CommandFailure) {
         var rules = CopyRules(selection: options.selection, suffix: MirroredCopy.suffix(for: name))
         let env = try patiently { () throws(CommandFailure) in try options.env.value(at: registry) }
         let source = "mirror/" + name
-        let target = ImportedInstances(registry: registry, env: env, source: source)
+        let scheme = server.endpoint.isSecure ? "" : "http://"
+        let url = SourceURL(
+            text: "\(scheme)\(server.endpoint)\(query)", isNamed: options.name != nil)
+        let target = ImportedInstances(registry: registry, env: env, source: source, url: url)
         if options.prune { return try prune(target, rules) }
         try patiently(server.refuseIfNode)
         try patiently { () throws(CommandFailure) in
@@ -67,7 +72,7 @@ struct Mirror {
         var importer = Importer(
             source: makeSource(rules), target: target, lag: try LagWatch(target), metrics: figures,
             reconciler: Reconciler(
-                allowsMassCancel: false, patience: patience, isInScope: rules.selects))
+                allowsMassCancel: false, patience: patience, url: url, isInScope: rules.selects))
         withExtendedLifetime(group) { importer.run() }
     }
 
@@ -124,7 +129,9 @@ struct Mirror {
     /// A copy that takes traffic stands for a provider that has not moved.
     private func prune(_ target: ImportedInstances, _ rules: CopyRules) throws(CommandFailure) {
         let (held, coverage) = try copies(in: target, rules)
-        let apps = Set(held.keys.map(\.app))
+        let others = held.filter { !target.owns(copyOf: $1.sourceURL) }
+        for note in target.notes(onOthers: others.values) { CommandOutput.note(note) }
+        let apps = Set(held.keys.filter { others[$0] == nil }.map(\.app))
         let unmatched = rules.unmatched(among: apps).first
         // A denied copy may take traffic, or be the missing match.
         if coverage == .cut, !options.force || unmatched != nil {
@@ -138,6 +145,7 @@ struct Mirror {
             let rows = try registry.listing(API.AppName(env: target.env, appid: app).fields).rows
             serving += rows.map(\.instance).filter {
                 $0.isUp && $0.metadata[Imports.sourceKey] == target.source
+                    && target.owns(copyOf: $0.metadata[Imports.urlKey])
             }.map(\.title)
         }
         if serving.isEmpty {
@@ -160,7 +168,7 @@ struct Mirror {
         // A denied copy would be printed as missing.
         try coverage.require("instances of \(target.source)")
         var (source, wanted) = (source, Set<ImportKey>())
-        var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false)
+        var reconciler = Reconciler<WantedInstance>(allowsMassCancel: false, url: target.url)
         reconciler.beginRound(from: held)
         try patiently { () throws(CommandFailure) in
             try source.list(heldApps: reconciler.registeredApps) { part in
@@ -169,12 +177,15 @@ struct Mirror {
             }
         }
         let problems = source.takeProblems()
-        for problem in problems { CommandOutput.note(problem) }
+        for note in problems + target.notes(onOthers: reconciler.foreign.values) {
+            CommandOutput.note(note)
+        }
         let lines = reconciler.differences.filter { source.covers($0.app) || $1.isAddition }
             .map { (title: "\(target.env) \($0.app) \($0.zone) \($0.hostname)", change: $1) }
             .sorted { $0.title < $1.title }.map { $0.change.text(for: $0.title) }
         try CommandOutput.show(lines)
-        if held.keys.contains(where: { source.covers($0.app) && !wanted.contains($0) }) {
+        let own = held.keys.filter { reconciler.foreign[$0] == nil }
+        if own.contains(where: { source.covers($0.app) && !wanted.contains($0) }) {
             CommandOutput.note("this command without --dry-run removes the copies marked with -")
         }
         // A copy stays for good once its mirror is gone, and no node knows whether a mirror runs.

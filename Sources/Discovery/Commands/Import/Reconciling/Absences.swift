@@ -17,6 +17,8 @@ struct Absences {
 
     var missingCount: Int { missing.count }
 
+    func isMissing(_ key: ImportKey) -> Bool { missing[key] != nil }
+
     func mayRemove(_ key: ImportKey) -> Bool {
         reported.contains(key) || missing[key] ?? patience <= .zero
     }

@@ -18,7 +18,8 @@ extension ImportedInstances {
                         code: .notReady, message: "the node has just started; try again in a minute"
                     )
                 }
-                let held = list.held.keys.filter(isChosen)
+                let held = list.held.filter { isChosen($0) && target.owns(copyOf: $1.sourceURL) }
+                    .keys
                 found.formUnion(held)
                 if !seesAllChosen { coverage = max(coverage, list.coverage) }
                 var refusals: [ImportWrite.Refusal] = []

@@ -12,6 +12,8 @@ struct ImportedInstances: Sendable {
     let env: String
     /// The value of `Imports.sourceKey`.
     let source: String
+    /// Only a mirror has one.
+    var url: SourceURL?
 
     /// A node answers a write when its peers have it, so many are under way.
     static let writesAtOnce = 32
@@ -19,7 +21,18 @@ struct ImportedInstances: Sendable {
 
     /// The same instances at one node, without failover.
     func at(_ node: ServerAddress) throws(CommandFailure) -> ImportedInstances {
-        ImportedInstances(registry: try registry.at(node), env: env, source: source)
+        ImportedInstances(registry: try registry.at(node), env: env, source: source, url: url)
+    }
+
+    func owns(copyOf url: String?) -> Bool { self.url?.owns(copyOf: url) ?? true }
+
+    /// What to say about these copies of other sources.
+    func notes(onOthers copies: some Sequence<WantedInstance>) -> [String] {
+        let name = source.drop { $0 != "/" }.dropFirst()
+        return Set(copies.compactMap(\.sourceURL)).sorted().map {
+            "leaving the copies of \($0) alone. If that is this source too, give --name \(name). "
+                + "Otherwise, give each mirror a --name of its own"
+        }
     }
 
     /// Nil while no node gives lists, as under startup protection. `partial`: such a node gives
@@ -90,6 +103,7 @@ struct ImportedInstances: Sendable {
             // With leases, a dead importer would put all other apps under self-preservation.
             let entries =
                 [(Declarations.leaseKey, Declarations.permanent), (Imports.sourceKey, source)]
+                + (url.map { [(Imports.urlKey, $0.text)] } ?? [])
                 + instance.metadata.sorted(by: <).map { ($0.key, $0.value) }
             let metadata = JSONMap(entries).tree
             fields += [("status", "\(instance.status.rawValue)"), ("metadata", metadata.json)]
@@ -110,10 +124,11 @@ struct ImportedInstances: Sendable {
 extension WantedInstance {
     /// Without the entries that every write of an importer adds.
     init(_ held: API.ImportedInstance) {
-        let added = [Declarations.leaseKey, Imports.sourceKey]
+        let added = [Declarations.leaseKey, Imports.sourceKey, Imports.urlKey]
         let own = held.metadata.entries.filter { !added.contains($0.name) }
         self.init(
             status: held.status == 1 ? .up : .waiting, addresses: held.addrs,
-            metadata: Dictionary(own.map { ($0.name, $0.value) }) { $1 }, version: held.version)
+            metadata: Dictionary(own.map { ($0.name, $0.value) }) { $1 }, version: held.version,
+            sourceURL: held.metadata[Imports.urlKey])
     }
 }

@@ -70,6 +70,7 @@ struct Importer<Source: InstanceSource> {
             reconciler.apply($0, at: Clocks.now.monotonic)
         }
         reconciler.finishList(at: now)
+        for note in target.notes(onOthers: reconciler.foreign.values) { log.reportOnce(note) }
         if reconciler.conflicts.isRepeating {
             log.reportOnce(
                 "something keeps undoing the writes of \(target.source): "

@@ -27,6 +27,7 @@ struct Reconciler<Claim: InstanceClaim> {
     private static var orphansMax: Int { 10_000 }
 
     private let isInScope: (String) -> Bool
+    private let url: SourceURL?
 
     // MARK: What is known of the source
 
@@ -41,7 +42,10 @@ struct Reconciler<Claim: InstanceClaim> {
 
     /// What the node in use has.
     private var registered: [ImportKey: WantedInstance] = [:]
-    /// The digest of `registered`; see `Imports.digest`.
+    /// What a mirror of another URL has written under the same name. Such a copy is left alone,
+    /// unless this source lists it too: then both URLs lead to one registry.
+    private(set) var foreign: [ImportKey: WantedInstance] = [:]
+    /// The digest of `registered` and `foreign`; see `Imports.digest`.
     private(set) var digest: UInt64 = 0
     /// False in a round whose node gives no lists. `registered` is then what was last known.
     private(set) var knowsRegistry = false
@@ -57,11 +61,11 @@ struct Reconciler<Claim: InstanceClaim> {
 
     /// `patience`: see `Absences`. `isInScope`: false for an app that the reconciler leaves alone.
     init(
-        allowsMassCancel: Bool, patience: TimeSpan = .zero,
+        allowsMassCancel: Bool, patience: TimeSpan = .zero, url: SourceURL? = nil,
         isInScope: @escaping (String) -> Bool = { _ in true }
     ) {
         (trustsSource, absences) = (allowsMassCancel, Absences(patience: patience))
-        self.isInScope = isInScope
+        (self.isInScope, self.url) = (isInScope, url)
     }
 
     var wantedCount: Int { round.members.count }
@@ -79,16 +83,35 @@ struct Reconciler<Claim: InstanceClaim> {
     /// nothing, so every instance is written.
     mutating func beginRound(from held: [ImportKey: WantedInstance]?) {
         knowsRegistry = held != nil
-        guard let held = held?.mapValues(Claim.decidedPart) else {
-            return disputed.formUnion(registered.keys)
-        }
+        guard let all = held else { return disputed.formUnion(registered.keys) }
+        let held = setForeignAside(from: all).mapValues(Claim.decidedPart)
         if hasEverListed {
             let differing = Set([registered.keys, held.keys].joined())
                 .filter { registered[$0] != held[$0] }
             conflicts.note(differing.subtracting(disputed))
             disputed.formUnion(differing)
         }
-        (registered, digest) = (held, held.reduce(0) { $0 ^ $1.value.digest(as: $1.key) })
+        registered = held
+        digest = [held, foreign].joined().reduce(0) { $0 ^ $1.value.digest(as: $1.key) }
+    }
+
+    /// Returns the own instances. In the first round, those that name another URL or none are
+    /// written again.
+    private mutating func setForeignAside(from all: [ImportKey: WantedInstance]) -> [ImportKey:
+        WantedInstance]
+    {
+        guard let url else { return all }
+        foreign = all.filter { key, copy in
+            !url.owns(copyOf: copy.sourceURL) && (registered[key] == nil || absences.isMissing(key))
+        }
+        for key in foreign.keys {
+            registered[key] = nil
+            disputed.remove(key)
+            absences.noteDeregistered(key)
+        }
+        let own = all.filter { foreign[$0.key] == nil }
+        if !hasEverListed { disputed.formUnion(own.filter { $1.sourceURL != url.text }.keys) }
+        return own
     }
 
     /// A deleted part is one without members.
@@ -103,6 +126,10 @@ struct Reconciler<Claim: InstanceClaim> {
             if rest.isEmpty { left[key] = all.contains(where: \.claim.isUp) }
         }
         for (key, claim) in part.members {
+            if let copy = foreign.removeValue(forKey: key) {
+                registered[key] = Claim.decidedPart(of: copy)
+                disputed.insert(key)
+            }
             round.parts[part.name, default: []].append(key)
             round.members[key, default: []].append((part.name, claim))
             (round.departures[key], left[key]) = (nil, nil)

@@ -20,6 +20,8 @@ struct WantedInstance: Equatable {
     var metadata: [String: String]
     var version = ""
     var region = ""
+    /// For a registered copy: the value of `Imports.urlKey`.
+    var sourceURL: String?
 
     /// This instance with the status of `newer`. It is not up if its first address is gone.
     func withStatus(of newer: WantedInstance) -> WantedInstance {
@@ -41,7 +43,11 @@ extension WantedInstance: InstanceClaim {
 
     static func instance(of claims: [WantedInstance]) -> WantedInstance { claims[0] }
 
-    static func decidedPart(of held: WantedInstance) -> WantedInstance { held }
+    static func decidedPart(of held: WantedInstance) -> WantedInstance {
+        var decided = held
+        decided.sourceURL = nil
+        return decided
+    }
 
     static func title(of key: ImportKey) -> String { "\(key.app) \(key.hostname)" }
 }
