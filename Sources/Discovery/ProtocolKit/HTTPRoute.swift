@@ -88,10 +88,20 @@ package enum Write {
     case register(Registration)
     /// As in `Cancellation`.
     case cancel(InstanceKey?, tombstones: [InstanceKey] = [])
+    case set(SetRequest)
+
+    /// Takes an operator action, or ends it if `value` is nil.
+    package static func operatorAction(
+        _ kind: OperatorActions.Kind, _ value: String?, for instance: Instance
+    ) -> Write {
+        let entry = kind.entry(value.map { Array($0.utf8) })
+        return .set(SetRequest(changes: [.init(key: instance.key, metadata: .merged([entry]))]))
+    }
 
     package func operation(in batch: inout Batch) -> Operation {
         switch self {
         case .register(let registration): return .register(registration)
+        case .set(let request): return .set(request)
         case .cancel(let key, let tombstones):
             var cancellation = Cancellation(key: batch.store(key?.packed ?? []))
             cancellation.tombstones = tombstones
@@ -108,15 +118,6 @@ extension Decoded {
     /// Renews the instance.
     package static func renew(_ instance: Instance, in batch: inout Batch) -> Decoded {
         .operation(.renew(Renewal(key: batch.store(instance.key.packed))))
-    }
-
-    /// Takes an operator action, or ends it if `value` is nil.
-    package static func operatorAction(
-        _ kind: OperatorActions.Kind, _ value: String?, for instance: Instance
-    ) -> Decoded {
-        let entry = kind.entry(value.map { Array($0.utf8) })
-        let change = SetRequest.Change(key: instance.key, metadata: .merged([entry]))
-        return .operation(.set(SetRequest(changes: [change])))
     }
 }
 

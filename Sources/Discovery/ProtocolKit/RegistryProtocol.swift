@@ -100,6 +100,7 @@ package struct ProtocolContext: Sendable {
     /// The name or address at which other machines reach this one; nil if it has only loopback.
     package let host: String?
     package let versions = ListVersions()
+    package var hosts = ResolvedHosts()
     package var cluster = ClusterIdentity()
     package var isStoreFailing: @Sendable () -> Bool = { false }
     /// Adds what the process knows to the facts of the node, and finds the problems.

@@ -6,12 +6,14 @@ package struct StreamRoute {
     /// The label `route` in metrics.
     package let name: String
     package let path: String
-    /// Called for each new stream.
-    package let open: () -> any StreamExchange
+    /// Called for each new stream, with where its client is.
+    package let open: (SourceAddress.Scope) -> any StreamExchange
     /// The server sets this to `RegistryProtocol.name`.
     package var protocolName = ""
 
-    package init(_ name: String, _ path: String, open: @escaping () -> any StreamExchange) {
+    package init(
+        _ name: String, _ path: String, open: @escaping (SourceAddress.Scope) -> any StreamExchange
+    ) {
         (self.name, self.path, self.open) = (name, path, open)
     }
 }
@@ -66,8 +68,6 @@ package struct Subscription {
     package let target: Result<Target, Rejection>
     /// The newest timestamp that the client has from an earlier stream; 0 if it has none.
     package let known: Int64
-    /// Whether the response changes with the restart of an instance.
-    package var followsRestarts = false
 
     package init(_ name: Name, _ target: Result<Target, Rejection>, known: Int64) {
         (self.name, self.target, self.known) = (name, target, known)

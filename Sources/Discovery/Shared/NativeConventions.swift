@@ -60,3 +60,12 @@ extension Request {
         }
     }
 }
+
+extension Request {
+    /// Blademaster is the HTTP client of the Go SDK, and of kratos before 2.0.
+    package var isOfBlademaster: Bool {
+        withHeader("User-Agent") {
+            $0?.extracting(first: "blademaster".utf8.count).holds("blademaster") == true
+        }
+    }
+}

@@ -10,6 +10,8 @@ import Testing
         var host = "10.0.0.1"
         var port = 80
         var zone = "sh001"
+        /// The last byte of the address that the registration comes from.
+        var source: UInt64 = 1
     }
 
     private static let (old, moved) = (Service(), Service(host: "10.0.0.2"))
@@ -25,6 +27,7 @@ import Testing
         rig.register(
             service.host, zone: service.zone, at: node,
             more: [(ExternalIDs.idsKey, service.app), (ExternalIDs.hostsKey, service.host)],
+            from: 0xFFFF_0A00_0000 + service.source,
             address: "http://\(service.host):\(service.port)", app: service.app)
         rig.run(seconds: 0.5)
     }
@@ -89,12 +92,33 @@ import Testing
         #expect(holdsOld == [true, true])
     }
 
-    @Test mutating func `where teams are kept apart, no app removes the service of another`() {
-        rig = CheckRig { $0.isolatesApps = true }
+    @Test(arguments: [1, 9] as [UInt64])
+    mutating func `where teams are kept apart, the other app must register from the address`(
+        source: UInt64
+    ) {
+        rig = CheckRig(["sh001": ["d1", "d2"]]) { $0.isolatesApps = true }
         register(Self.old)
         rig.run(seconds: 60)
-        register(Self.moved)
-        register(Self.taker)
-        #expect(holdsOld == [true])
+        register(Service(app: "billing", source: source))
+        register(Self.moved, at: "d2")
+        #expect(holdsOld == [source != 1, source != 1])
+    }
+
+    @Test(
+        arguments: [
+            ("10.0.0.1", 0, 0xFFFF_0A00_0001, true), ("10.0.0.10", 0, 0xFFFF_0A00_0001, false),
+            ("fd00::a:1", 0xFD00 << 48, 0xA_0001, true),
+            ("FD00:0:0:0:0:0:0A:1", 0xFD00 << 48, 0xA_0001, true),
+            ("fd00::1", 0xFD00 << 48, 0xA_0001, false), ("fd00::", 0xFD00 << 48, 0, true),
+            ("fd00", 0xFD00 << 48, 0, false), ("::1", 0, 1, true), ("shop", 0xFD00 << 48, 1, false),
+            ("10.0.0.5", 0, 0xFFFF_7F00_0001, true), ("10.0.0.5", 0, 0xFFFF_A9FE_0001, false),
+        ] as [(String, UInt64, UInt64, Bool)])
+    func `a source is at the literal of its address, and on loopback at its node's`(
+        host: String, high: UInt64, low: UInt64, isAt: Bool
+    ) {
+        let source = Source((high, low), at: Array("10.0.0.5:7171".utf8))
+        #expect(
+            source.isAt(Array(host.utf8)[...]) == isAt
+                && !Source.unknown.isAt(Array(host.utf8)[...]))
     }
 }

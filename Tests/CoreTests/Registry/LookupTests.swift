@@ -78,6 +78,46 @@ import Testing
         #expect(find(from: "10.0.0.7") == "none")
     }
 
+    @Test(arguments: [IDQuery.Purpose.update, .removeCheck], ["name\n10.0.0.1", "10.0.0.1"])
+    func `an update reaches another machine's service only if any machine may`(
+        purpose: IDQuery.Purpose, hosts: String
+    ) {
+        let metadata = [(ExternalIDs.idsKey, "web"), (ExternalIDs.hostsKey, hosts)]
+        _ = node.register("a", status: .waiting, metadata: metadata)
+        node.wait(TimeSpan.minute)
+        #expect(find(from: "10.0.0.1", purpose) == "sh001/a")
+        #expect(find(from: "10.0.0.7", purpose) == "none")
+        #expect(find(from: "10.0.0.7", purpose, reach: .any) == "sh001/a")
+    }
+
+    @Test func `an update names the same service in another zone, unless addresses are known`() {
+        register("a", hosts: "10.0.0.1")
+        register("b", zone: "sh002", hosts: "10.0.0.2\n10.0.0.1")
+        #expect(lookUp(from: "10.0.0.1", .update).elsewhere.isEmpty)
+        register("a", zone: "sh002", hosts: "10.0.0.1")
+        let found = lookUp(from: "10.0.0.1", .update)
+        #expect(
+            found.instance?.key == key("a")
+                && found.elsewhere.map(\.key) == [key("a", zone: "sh002")])
+        for addresses in [IDQuery.Addresses.unique, .overlapping] {
+            #expect(lookUp(from: "10.0.0.1", .update, addresses: addresses).elsewhere.isEmpty)
+        }
+    }
+
+    @Test func `the case of an env counts, unless the lookup folds it`() {
+        func find(_ app: String, foldsEnv: Bool) -> LookupResult {
+            node.node.lookUp(.app([appKey(app, env: "uat")], foldsEnv: foldsEnv)) { _ in true }
+        }
+        _ = node.register("h", app: "x.Shop", env: "UAT")
+        #expect(find("x.shop", foldsEnv: true).app == appKey("x.Shop", env: "UAT"))
+        #expect(find("shop", foldsEnv: true).isSuffix)
+        #expect(
+            find("x.shop", foldsEnv: false).app == nil && !find("shop", foldsEnv: false).isSuffix)
+        _ = node.register("h", app: "x.SHOP", env: "uat")
+        let found = find("x.shop", foldsEnv: true)
+        #expect(found.app == appKey("x.SHOP", env: "uat") && found.spellings.isEmpty)
+    }
+
     @Test func `each zone has its own service, and a machine that has moved finds its old one`() {
         let registering = IDQuery.Purpose.register(address: Array("10.0.0.1".utf8))
         register("a", zone: "sh002", hosts: "10.0.0.1")

@@ -164,7 +164,7 @@ final class CatalogRig {
             eureka(.app), consul(.health) { $0.name = name }, consul(.catalog) { $0.name = name },
             Reader(
                 name: "Envoy", scope: .everything,
-                encoder: AnyEncoder(LoadAssignment(name: name, choice: choice, known: 0))),
+                encoder: AnyEncoder(LoadAssignment(name: name, choice: choice, known: .init()))),
         ]
         return try formats.map { try native($0, app: name) }
             + foreign.map {

@@ -16,6 +16,7 @@ from cast import (
     APP, HOSTS, MACHINES, MUTED_CROWD, NODES, TARGETS, ZONES, State, connect, ip_of, within)
 from harness import DISCOVERY, Clock, Refused, command
 from history import DEFECTS, EDGE, Effect, Fault, History, Link
+from machines import Machines
 from neighbours import Neighbours
 from network import Network
 from operators import Operators
@@ -57,6 +58,8 @@ class Stage:
         self.providers: dict[str, Provider] = {}
         self.agent: Agent | None = None
         self.mirror: mirror.Mirror | None = None
+        self.machines = Machines(self.network, next(
+            each for each in NODES if each not in plan.released))
         self.links: frozenset[Link] = frozenset()
         # The faults in effect, and when each really began.
         self.active: dict[Fault, float] = {}
@@ -108,6 +111,9 @@ class Stage:
         self.wait_for(neighbours.unevicted)
         self.wait_for(neighbours.churn)
         neighbours.clean_up()
+        self.machines.retire()
+        self.wait_for(self.machines.heir_kept_out)
+        self.machines.clean_up()
 
     def register_crowd(self) -> list[str]:
         for zone, number in itertools.product(ZONES, range(self.plan.crowd)):
@@ -184,6 +190,7 @@ class Stage:
             self.callers.unsettled, {each for each in MACHINES if self.has(Effect.DEATH, each)}))
         self.wait_for(self.pods.unsettled)
         self.wait_for(successor.misjudged)
+        self.wait_for(self.machines.mover_left_behind)
         self.wait_for(self.rivals.unsettled)
         if self.mirror:
             self.wait_for(self.mirror.unsettled)

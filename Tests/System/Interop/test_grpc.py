@@ -143,3 +143,12 @@ def test_a_node_checks_the_health_of_real_servers(programs, tmp_path):
     text = node.get("/discovery/fetch?appid=demo.hello&env=dev&status=3")
     for evidence in ["answers NOT_SERVING", "does not know the service", "is not accepted"]:
         assert evidence in text
+
+
+def test_a_caller_reaches_a_server_by_its_host_name(node, programs):
+    for name in "ab":
+        _, address = start_server(programs, name)
+        node.register("demo.hello", name, f"grpc://localhost:{address.split(':')[1]}")
+    calls = start_caller(programs, node)
+    assert set(calls(1)) <= {"a", "b"}
+    eventually(lambda: set(calls(20)) == {"a", "b"})

@@ -48,6 +48,14 @@ struct ConsumerAdvice {
         }
     }
 
+    var objectionWithoutShape: String? {
+        let heading = "these consumers of \(app) get no schedule while scheduler.shape is not set"
+        return list(heading, where: \.needsShape).map {
+            "\($0). Set scheduler.shape on the nodes to \"array\" for the Go SDK, or to \"object\" "
+                + "for kratos v0.3 to v1. To set the traffic rule anyway, give --force"
+        }
+    }
+
     var linesOnEmptyList: [String] {
         lines(of: { $0.emptyList == .ignored }, "keep calling the instance")
     }

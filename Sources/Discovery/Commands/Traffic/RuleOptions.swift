@@ -26,14 +26,22 @@ struct RuleOptions: ParsableArguments {
         }
     }
 
+    func ask(
+        _ route: Route, _ fields: [(String, String?)], isDryRun: Bool,
+        at registry: RegistryConnection,
+        nothing: String = ""
+    ) throws(CommandFailure) -> NodeResponse {
+        let all = (fields + [("reason", reason), ("dry_run", "\(isDryRun)")])
+            .compactMap { name, value in value.map { (name, $0) } }
+        return try registry.ask(route, all).checked(nothing)
+    }
+
     /// Sends the rule, and prints its effect. `nothing`: the message if there is no rule to end.
     func send(
         _ route: Route, _ fields: [(String, String?)], to registry: RegistryConnection,
         nothing: String = ""
     ) throws(CommandFailure) {
-        let all = (fields + [("reason", reason), ("dry_run", "\(dryRun)")])
-            .compactMap { name, value in value.map { (name, $0) } }
-        let response = try registry.ask(route, all).checked(nothing)
+        let response = try ask(route, fields, isDryRun: dryRun, at: registry, nothing: nothing)
         if format.json { return try format.show(response.rawData) }
         var report = try response.data(API.RuleReport.self)
         // bilibili nodes follow a split that only excludes.

@@ -10,7 +10,7 @@ extension API.RuleReport {
         let notes =
             (warnings ?? []).map { "warning: \($0)" }
             + (unable.isEmpty ? [] : [warning + unable.joined(separator: ", ")])
-        return [[headline], versions, shares, exemptions, notes, addressWarnings, shapeAdvice]
+        return [[headline], versions, shares, exemptions, notes, shapeAdvice]
             .flatMap(\.self)
     }
 
@@ -65,14 +65,6 @@ extension API.RuleReport {
                     ? "an earlier evacuation has taken its other instances"
                     : "it has no other instance that takes traffic")
         } + (more > 0 ? ["and \(many(more, "more app")); --json lists them"] : [])
-    }
-
-    private var addressWarnings: [String] {
-        apps.filter { !$0.zonesWithoutIP.isEmpty }.map {
-            let zones = $0.zonesWithoutIP.joined(separator: ", ")
-            return "warning: \($0.app.fullName) has no instance with an IP address in \(zones), "
-                + "so gRPC and Envoy go on calling its other zones"
-        }
     }
 
     private var shapeAdvice: [String] {

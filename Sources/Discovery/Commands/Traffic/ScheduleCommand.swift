@@ -74,7 +74,11 @@ struct ScheduleCommand: ParsableCommand {
             name: "for")
         var length: MomentArgument?
 
-        @Flag("Set the traffic rule even if the node knows no such app, env or zone.")
+        @Flag(
+            """
+            Set the traffic rule even if the node knows no such app, env or zone, or if consumers \
+            would miss it because scheduler.shape is not set.
+            """)
         var force = false
 
         @OptionGroup var options: RuleOptions
@@ -95,7 +99,26 @@ struct ScheduleCommand: ParsableCommand {
                 ("shares", to.isEmpty ? nil : to.joined(separator: ",")), ("spill_over", percent),
                 ("seconds", length?.ahead.seconds), ("force", "\(force)"),
             ]
-            try options.send(.schedule, try scope.fields(at: registry) + fields, to: registry)
+            let all = try scope.fields(at: registry) + fields
+            if !force, !options.dryRun { try checkShape(of: all, at: registry) }
+            try options.send(.schedule, all, to: registry)
+        }
+
+        /// Throws if the rule would move requests, and a consumer would be sent no schedule.
+        private func checkShape(of fields: [(String, String?)], at registry: RegistryConnection)
+            throws(CommandFailure)
+        {
+            let plan = try options.ask(.schedule, fields, isDryRun: true, at: registry).data(
+                API.RuleReport.self)
+            guard plan.shape == SchedulerShape.auto.rawValue else { return }
+            for effect in plan.apps where effect.callers.contains(where: { $0.before != $0.after })
+            {
+                if let objection = ConsumerAdvice(of: effect.app, at: registry)?
+                    .objectionWithoutShape
+                {
+                    throw .refused(code: .invalid, message: objection)
+                }
+            }
         }
     }
 

@@ -5,16 +5,19 @@ package struct IDQuery: Sendable {
         /// The machine gives the ID to a service at this address.
         case register(address: [UInt8])
         case heartbeat
-        /// The machine removes a service or one of its checks.
         case deregister
+        /// The machine sets or ends a maintenance, or adds a check.
+        case update
+        case removeCheck
+        /// A read.
         case other
     }
 
     /// Which services of other machines an ID means, if the caller's has none.
     package enum Reach: String, CaseIterable, Sendable {
         case machine
-        /// The only one with the ID, if it is dead. Any request but a deregistration also reaches a
-        /// living service that has registered through a proxy.
+        /// A deregistration reaches the only service with the ID if that is dead. A heartbeat
+        /// reaches it if it has registered through a proxy, and a read in both cases.
         case guarded
         /// The only one with the ID.
         case any

@@ -32,3 +32,11 @@ package struct MachineRecords: Equatable, Sendable {
 extension InstanceKey {
     package var isOfMachine: Bool { MachineRecords.isRecord(packed.span) }
 }
+
+extension Instance {
+    /// Whether this is the record with a machine's description, and no check or maintenance.
+    package var describesMachine: Bool {
+        key.isOfMachine && key.packed[key.hostname.range].first == UInt8(ascii: "@")
+            && ExternalIDs(content)?.ids.count == 1
+    }
+}

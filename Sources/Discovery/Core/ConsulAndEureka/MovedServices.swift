@@ -32,19 +32,26 @@ struct MovedServices {
     }
 
     /// The services that have moved away, among those that this registration concerns.
-    func moved(shownBy slot: Slot, _ ids: ServiceIDIndex, _ registry: Registry) -> [Slot] {
+    /// `isAtItsAddress`: whether a service can be believed to have the host and port that it names.
+    func moved(
+        shownBy slot: Slot, _ ids: ServiceIDIndex, _ registry: Registry,
+        isAtItsAddress: (Slot) -> Bool
+    ) -> [Slot] {
         let (sameID, samePort) = rivals(of: registry[slot], ids)
         let oldest = sameID.prefix(Self.candidatesMax) + samePort.prefix(Self.candidatesMax)
-        return Set(oldest).sorted().filter { hasMoved($0, ids, registry) }
+        return Set(oldest).sorted().filter { hasMoved($0, ids, registry, isAtItsAddress) }
     }
 
-    private func hasMoved(_ slot: Slot, _ ids: ServiceIDIndex, _ registry: Registry) -> Bool {
+    private func hasMoved(
+        _ slot: Slot, _ ids: ServiceIDIndex, _ registry: Registry, _ isAtItsAddress: (Slot) -> Bool
+    ) -> Bool {
         let (since, app) = (registry[slot].registered, registry.app(of: slot))
         let (sameID, samePort) = rivals(of: registry[slot], ids)
         // The apps of one process share a port. They start together, and may register again later.
         let isTaken = samePort.suffix(Self.candidatesMax).contains {
             let start = min(registry[$0].upSince, registry[$0].registered)
             return registry.app(of: $0) != app && start - since >= TimeSpan.minute
+                && isAtItsAddress($0)
         }
         return isTaken
             && sameID.contains { registry.app(of: $0) == app && registry[$0].registered > since }

@@ -11,16 +11,23 @@ extension Node {
         result.wall = cluster.wall(at: pauses.lastStep)
         var slots: [Slot] = []
         switch lookup {
-        case .app(let keys):
+        case .app(let keys, let foldsEnv):
             for key in keys where result.app == nil {
-                result.app = registry.spelling(of: key, admits: admits)
+                result.app = registry.spelling(of: key) { $0.isInEnv(of: key) && admits($0) }
+                if result.app == nil, foldsEnv {
+                    result.app = registry.spelling(of: key, admits: admits)
+                }
             }
             // Where teams are kept apart, another spelling may be another team's app.
             if let app = result.app, !settings.isolatesApps {
-                result.spellings = registry.allSpellings(of: app, admits: admits)
+                result.spellings = registry.allSpellings(of: app) {
+                    $0.isInEnv(of: app) && admits($0)
+                }
             }
             if result.app == nil, let first = keys.first {
-                result.isSuffix = registry.hasApp(endingWith: first, admits: admits)
+                result.isSuffix = registry.hasApp(endingWith: first) {
+                    (foldsEnv || $0.isInEnv(of: first)) && admits($0)
+                }
                 result.lastAdmitted = keys.last(where: admits)
                 let short = watches.readiness.shortApps
                 if !short.isEmpty, keys.contains(where: { short.contains($0) && admits($0) }) {
@@ -28,15 +35,11 @@ extension Node {
                 }
             }
         case .instances(let key):
-            result.app = registry.spelling(of: key, admits: admits)
+            result.app = registry.spelling(of: key) { $0.isInEnv(of: key) && admits($0) }
             result.instances = result.app.flatMap { held($0)?.instances } ?? []
         case .host(let app, let hostname, let zone, let isExact):
             slots = registry.slots(of: hostname, in: app)
-            if slots.isEmpty, !isExact {
-                let (alias, env) = (ExternalIDs.alias(hostname: hostname), app.packed.copy(app.env))
-                slots = protocolRules.machines.instances(withAlias: alias[...], env: env)
-                slots.removeAll { [registry] in registry[$0].key.app != app }
-            }
+            if slots.isEmpty, !isExact { slots = instances(withOtherName: hostname, in: app) }
             if slots.isEmpty, isForRenewal,
                 let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)
             {
@@ -62,6 +65,17 @@ extension Node {
     /// The services that the machine has with the ID, one for each app.
     package mutating func namesakes(of query: IDQuery) -> [Instance] {
         search(for: query).namesakes
+    }
+
+    /// The instances with this alias, or else the instance that `HOSTNAME@ZONE` names.
+    private mutating func instances(withOtherName name: [UInt8], in app: AppKey) -> [Slot] {
+        let (alias, env) = (ExternalIDs.alias(hostname: name), app.packed.copy(app.env))
+        let aliased = protocolRules.machines.instances(withAlias: alias[...], env: env)
+            .filter { [registry] in registry[$0].key.app == app }
+        guard aliased.isEmpty, let at = name.lastIndex(of: UInt8(ascii: "@")),
+            let key = InstanceKey(app, zone: Array(name[(at + 1)...]), hostname: Array(name[..<at]))
+        else { return aliased }
+        return registry.find(key).map { [$0] } ?? []
     }
 
     private mutating func absentKeys(
@@ -98,5 +112,11 @@ extension Node {
             watches.readiness.shortApps.noteHeartbeat(ofID: search.subject)
         }
         return slots
+    }
+}
+
+extension AppKey {
+    fileprivate func isInEnv(of other: AppKey) -> Bool {
+        packed[env.range] == other.packed[other.env.range]
     }
 }

@@ -5,7 +5,8 @@ extension Node {
         _ key: InstanceKey, _ contents: [InstanceContent], news: Health?, in step: inout Step
     ) {
         let env = key.packed.copy(key.env)
-        for host in contents.flatMap({ ExternalIDs($0)?.hosts ?? [] }) {
+        let hosts = contents.flatMap { ExternalIDs($0)?.hosts ?? [] }
+        for (index, host) in hosts.enumerated() where !hosts[..<index].contains(host) {
             for slot in protocolRules.machines.services(of: host, env: env) {
                 let held = registry[slot]
                 if let news {
@@ -16,6 +17,49 @@ extension Node {
                 refresh(slot, in: &step)
             }
         }
+    }
+
+    // MARK: The next machine at an address
+
+    /// Remembers that a machine with records has lost a service, and of which app. Both facts are
+    /// tombstones, which each node makes for itself, and stores and copies like any other.
+    mutating func noteLoss(
+        of service: Instance, under machine: MachineRecords, age: TimeSpan, in step: borrowing Step
+    ) {
+        let version = RecordVersion(at: step.wall - age)
+        for record in machine.records where !record.describesMachine {
+            for case let key? in [
+                record.loss(of: record.key.app), record.loss(of: service.key.app),
+            ] {
+                removals.addCancel(key, version: version, age: age, isLasting: true, at: step.now)
+            }
+        }
+    }
+
+    /// The maintenances and checks that an earlier machine has left at the address of a new service.
+    /// That machine has lost all its services since it wrote the record, and had none of this app.
+    ///
+    /// Only the node that takes the registration asks this. A node that copies records may hold only
+    /// some of a machine's services.
+    mutating func recordsLeftBehind(at registration: Registration, now: Instant) -> [InstanceKey] {
+        let key = registration.key
+        guard
+            let machine = protocolRules.machines.records(for: key, registration.content, registry),
+            !registry.holds(key), !removals.holds(key, at: now)
+        else { return [] }
+        let source = Source(registration.channel, at: own.origin)
+        return machine.records.filter { record in
+            func lastLoss(of app: AppKey) -> WallTime? {
+                record.loss(of: app).flatMap { removals.cancelVersion(of: $0, at: now)?.time }
+            }
+            // Under ACLs, any team could name the address of another team's machine.
+            guard !record.describesMachine, let host = ExternalIDs(record.content)?.machine,
+                !settings.isolatesApps || source.isAt(host)
+            else { return false }
+            return lastLoss(of: record.key.app) ?? .min > record.registered
+                && lastLoss(of: key.app) == nil
+                && protocolRules.machines.services(under: record, registry).isEmpty
+        }.map(\.key)
     }
 
     /// Removes the check of a machine whose address another machine has taken. That shows when the
@@ -53,6 +97,8 @@ extension Node {
             .filter { ExternalIDs($0.content)?.machine == host }
     }
 
+    // MARK: Lookups
+
     /// The name of a node stands for the address of its machine. Once the node has gone, it finds
     /// only the instances that have it as their alias: any client can write one.
     mutating func findMachine(
@@ -72,5 +118,15 @@ extension Node {
         where admits(registry[slot].key.app) && !registry[slot].key.isOfCopy {
             result.instances.append(registry[slot])
         }
+    }
+}
+
+extension Instance {
+    /// For a machine record: the key that says when its machine last lost a service of the app. The
+    /// record's own app stands for any app. Stores hold this key, so it must never change.
+    fileprivate func loss(of app: AppKey) -> InstanceKey? {
+        guard let host = ExternalIDs(content)?.machine else { return nil }
+        let zone = "discovery.left/".utf8 + key.packed.copy(key.zone)
+        return InstanceKey(app, zone: zone, hostname: Array(host))
     }
 }

@@ -7,15 +7,17 @@ extension Node {
     struct Prospect {
         /// A copy of the instance is in traffic, so the checks count as passed.
         var isProven = false
+        /// The records of an earlier machine at the instance's address.
+        var leftBehind: [InstanceKey] = []
     }
 
-    mutating func prospect(of registration: Registration) -> Prospect {
-        guard !protocolRules.copies.isEmpty, registration.content.hasReservedKey else {
-            return Prospect()
-        }
+    mutating func prospect(of registration: Registration, at now: Instant) -> Prospect {
+        let (key, content) = (registration.key, registration.content)
+        guard content.hasReservedKey else { return Prospect() }
         return Prospect(
-            isProven: protocolRules.copies.hasServingCopy(
-                of: registration.key, registration.content, registry))
+            isProven: !protocolRules.copies.isEmpty
+                && protocolRules.copies.hasServingCopy(of: key, content, registry),
+            leftBehind: recordsLeftBehind(at: registration, now: now))
     }
 
     /// The version of the last deregistration that has meant the instance by another name.
@@ -53,9 +55,9 @@ extension Node {
     }
 
     /// Called when a registration is stored. Returns the instances that it has replaced.
-    mutating func follow(_ registration: Registration, at slot: Slot, in step: inout Step)
-        -> [InstanceKey]
-    {
+    mutating func follow(
+        _ registration: Registration, _ prospect: Prospect, at slot: Slot, in step: inout Step
+    ) -> [InstanceKey] {
         for key in registration.replaces + registration.follows where key != registration.key {
             guard let old = registry.find(key) else { continue }
             handOverActions(from: old, to: slot, with: registration, in: &step)
@@ -64,6 +66,13 @@ extension Node {
         for key in registration.replaces where key != registration.key {
             guard let old = registry.find(key), old != own.slot else { continue }
             deregisterForClient(old, age: registration.age, in: &step)
+            replaced.append(key)
+        }
+        for key in prospect.leftBehind {
+            guard let record = registry.find(key) else { continue }
+            let reason = "its machine has lost all its services, and another app has its address"
+            step.log(.removed(key))
+            deregister(record, because: reason, in: &step)
             replaced.append(key)
         }
         if registration.content.hasReservedKey { removeMovedServices(shownBy: slot, in: &step) }
@@ -114,19 +123,30 @@ extension Node {
 
     // MARK: A commit
 
+    /// Called when the registry has a change of an instance. `old` is nil for a new instance, and
+    /// `new` for one that has gone. `news`: where and when the change was made.
     @inline(__always)
-    mutating func queueServices(
-        of old: Instance, _ new: Instance? = nil, news: @autoclosure () -> Health?
+    mutating func queueDependents(
+        from old: Instance?, to new: Instance?, in app: AppIndex, news: @autoclosure () -> Health?
     ) {
-        guard old.key.isOfMachine else { return }
-        let contents = [old.content] + (new.map { [$0.content] } ?? [])
-        consequences.append(.dependents(.services(ofRecord: old.key, contents, news: news())))
+        guard let one = old ?? new, let other = new ?? old else { return }
+        if one.key.isOfMachine {
+            let contents = [one.content, other.content]
+            consequences.append(.dependents(.services(ofRecord: one.key, contents, news: news())))
+        }
+        if protocolRules.copies.concern(app),
+            old?.version != new?.version || one.content != other.content
+        {
+            consequences.append(.dependents(.copies(of: [one, other], app)))
+        }
     }
 
+    /// Called when an instance has gone, `age` ago.
     @inline(__always)
-    mutating func queueCopies(of old: Instance, _ new: Instance? = nil, in app: AppIndex) {
-        guard protocolRules.copies.concern(app) else { return }
-        consequences.append(.dependents(.copies(of: [old, new ?? old], app)))
+    mutating func follow(removalOf old: Instance, age: TimeSpan, in step: borrowing Step) {
+        if let records = old.conditions.machine {
+            noteLoss(of: old, under: records, age: age, in: step)
+        }
     }
 
     mutating func refresh(_ dependents: ProtocolRules.Dependents, in step: inout Step) {

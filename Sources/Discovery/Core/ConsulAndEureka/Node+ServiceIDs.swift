@@ -71,13 +71,20 @@ extension Node {
     }
 
     /// Called for each registration, also a peer's, because the two signs of a move may arrive at
-    /// different nodes. Under ACLs, any team could name another's host and port.
+    /// different nodes.
     mutating func removeMovedServices(shownBy slot: Slot, in step: inout Step) {
-        if settings.isolatesApps { return }
-        for moved in protocolRules.moves.moved(shownBy: slot, protocolRules.ids, registry)
-        where checks.entries.entry(of: moved)?.hasShortTTL != true {
+        let all = protocolRules.moves.moved(shownBy: slot, protocolRules.ids, registry) {
+            // Under ACLs, any team could name another team's host and port.
+            !settings.isolatesApps || hasRegisteredFromItsAddress($0)
+        }
+        for moved in all where checks.entries.entry(of: moved)?.hasShortTTL != true {
             step.log(.removed(registry[moved].key))
             deregister(moved, because: "it has moved, and another app has its address", in: &step)
         }
+    }
+
+    private func hasRegisteredFromItsAddress(_ slot: Slot) -> Bool {
+        let url = registry[slot].content.addresses.first.flatMap(URLParts.init)
+        return url.map { checks.source(of: slot).isAt($0.host) } ?? false
     }
 }

@@ -3,8 +3,8 @@
 /// 1. The machine's own: the service at its address, or else those that it has registered. The
 ///    caller's zone comes first.
 /// 2. Or else the only one with the ID, if `IDQuery.Reach` allows that. In Consul no machine can
-///    remove the service of another, so a deregistration leaves a living service of another machine
-///    or zone alone.
+///    change the service of another. So an update leaves such a service alone, and so does a
+///    deregistration while the service lives, also if it is only in another zone.
 /// 3. A registration replaces the service at its address, and those that the machine has registered
 ///    at other addresses, unless they are alive: then the caller is a proxy before replicas.
 ///
@@ -46,6 +46,10 @@ struct ServiceIDSearch {
                 !own.contains { $0 == other || isDuplicate(other, of: $0) }
             }
         }
+        if query.purpose == .update, query.addresses == .unknown, own.count == 1 {
+            let twins = allServices(isLocal: false, admits).filter { hasSameName($0, as: own[0]) }
+            result.elsewhere = twins.map { slots[$0] }
+        }
         return own
     }
 
@@ -68,14 +72,15 @@ struct ServiceIDSearch {
 
     /// Rule 2, for a service of rule 1: in another zone, its address may be another machine's.
     private func isOutOfReach(_ slot: Slot, judgingAt wall: WallTime?) -> Bool {
-        query.purpose == .deregister && query.addresses != .unique
-            && !isInZone(slot) && !mayTake(slot, judgingAt: wall)
+        guard query.purpose == .deregister || query.purpose == .removeCheck else { return false }
+        return query.addresses != .unique && !isInZone(slot) && !mayTake(slot, judgingAt: wall)
     }
 
     /// Rule 2.
     private func foreignServices(judgingAt wall: WallTime?, _ admits: Admits) -> [Slot] {
         let isHeartbeat = query.purpose == .heartbeat
-        if query.reach == .machine { return [] }
+        let isUpdate = query.purpose == .update || query.purpose == .removeCheck
+        if query.reach == .machine || isUpdate && query.reach != .any { return [] }
         let all = find(subject, query.addresses == .overlapping, countMax: 2, admits)
         guard let slot = all.first, all.count == 1, let ids = ExternalIDs(slots[slot].content)
         else { return query.reach == .any && !isHeartbeat ? all : [] }
@@ -120,8 +125,13 @@ struct ServiceIDSearch {
 
     /// Whether both are one service, which has registered in two zones during a partition.
     private func isDuplicate(_ other: Slot, of slot: Slot) -> Bool {
+        query.addresses == .unique && hasSameName(other, as: slot)
+    }
+
+    /// Whether two instances have the same app, ID and address, and so differ in their zones.
+    private func hasSameName(_ other: Slot, as slot: Slot) -> Bool {
         let (one, two) = (slots[slot].key, slots[other].key)
-        return query.addresses == .unique && other != slot && app(of: other) == app(of: slot)
+        return other != slot && app(of: other) == app(of: slot)
             && one.packed[one.hostname.range] == two.packed[two.hostname.range]
     }
 

@@ -46,6 +46,7 @@ struct ConsumerTable {
             let isTaken = put(
                 Entry(
                     consumer: consumer, lastRead: now, weightUse: report.weightUse,
+                    needsShape: report.needsShape,
                     zone: report.zone, pool: pool,
                     source: report.source))
             sweep(isTaken ? 4 : 32, at: now)
@@ -59,6 +60,7 @@ struct ConsumerTable {
             entries[place]?.lastRead = entry.lastRead
             entries[place]?.weightUse = weightUse
             entries[place]?.zone = entry.zone
+            if entry.needsShape { entries[place]?.needsShape = true }
             // An app that has got its first instance moves its consumers to the larger quota.
             guard entries[place]?.pool == .unknownApp, entry.pool == .knownApp, hasRoom(for: entry)
             else { return true }
@@ -164,11 +166,11 @@ struct ConsumerTable {
                 else { continue }
                 if page.rows.count == ConsumerPage.rowsMax { return page.isTruncated = true }
                 let lastRead = now.wall - (now.monotonic - entry.lastRead)
-                page.rows.append(
-                    ConsumerPage.Row(
-                        entry.consumer, lastRead: lastRead, weightUse: entry.weightUse,
-                        zone: entry.zone)
+                var row = ConsumerPage.Row(
+                    entry.consumer, lastRead: lastRead, weightUse: entry.weightUse, zone: entry.zone
                 )
+                row.needsShape = entry.needsShape
+                page.rows.append(row)
             }
         }
         var lost: [Instant]

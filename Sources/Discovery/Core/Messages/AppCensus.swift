@@ -27,6 +27,7 @@ struct ConsumerEntry: Sendable {
     let consumer: Consumer
     var lastRead: Instant
     var weightUse: WeightUse
+    var needsShape = false
     /// See `ReadReport.zone`.
     var zone = ""
     let pool: Pool

@@ -21,6 +21,8 @@ package struct ReadReport: Sendable {
     /// Whether the address may be forged, as that of a datagram may.
     package var isUnverified: Bool
     package var weightUse = WeightUse.unknown
+    /// Whether the client is the Go SDK or an old kratos, which read a schedule only in one shape.
+    package var needsShape = false
     /// The only zone that the request has asked for; empty: all.
     package var zone = ""
 
@@ -62,6 +64,8 @@ package struct ConsumerPage: Equatable, Sendable {
         package var weightUse: WeightUse
         /// The `ReadReport.zone` of the last read.
         package var zone: String
+        /// Whether any read has had `ReadReport.needsShape`.
+        package var needsShape = false
 
         package init(
             _ consumer: Consumer, lastRead: WallTime, weightUse: WeightUse = .unknown,
@@ -93,6 +97,7 @@ package struct ConsumerReport: Sendable {
         package var node: String
         package var weightUse: WeightUse
         package let zone: String
+        package var needsShape = false
         /// The only app with an instance of the consumer's name, or else of its address.
         package var caller: AppKey?
     }
@@ -129,6 +134,7 @@ package struct ConsumerReport: Sendable {
                         weightUse: row.weightUse, zone: row.zone)
                 }
                 latest[row.consumer]?.weightUse = max(row.weightUse, known?.weightUse ?? .ignored)
+                latest[row.consumer]?.needsShape = row.needsShape || known?.needsShape == true
             }
         }
         var isCut = pages.contains(where: \.page.isTruncated)

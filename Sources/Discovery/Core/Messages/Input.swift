@@ -82,6 +82,8 @@ package enum Input: Sendable {
     case checksAllowed(CheckRule)
     /// The operator has changed these schedules. Before `started`: all schedules at the start.
     case scheduled([Scheduled])
+    /// A host name of the app leads to other addresses, which changes responses but no list.
+    case addressesChanged(AppKey)
     /// The settings were read again. The node takes those that can change while it runs.
     indirect case reconfigured(NodeSettings)
     /// The store's last transaction, without rows. The node responds with `Effect.judged`.

@@ -1,12 +1,13 @@
 /// A query that turns the names of a foreign protocol into a key. It changes no record, and
 /// never waits.
 package enum Lookup: Sendable {
-    /// The first of these apps that has instances, in this spelling or else in another case.
-    case app([AppKey])
+    /// The first of these apps that has instances, in this spelling or else in another case. All are
+    /// of one env, whose case counts unless `foldsEnv`.
+    case app([AppKey], foldsEnv: Bool = false)
     /// The same for one app, with its instances.
     case instances(of: AppKey)
     /// The instance with this hostname, in whatever zone. `zone`: where a new one would like to be.
-    /// Unless `isExact`, the instances with the hostname as their alias count if there is none.
+    /// Unless `isExact`, an alias or `HOSTNAME@ZONE` counts if there is no such instance.
     case host(AppKey, hostname: [UInt8], zone: String? = nil, isExact: Bool = false)
     case id(IDQuery)
     /// The services and the records of a `MachineRecords`, in all zones.
@@ -28,7 +29,8 @@ package struct LookupResult: Sendable {
     package var isAmbiguous = false
     /// For a registration: the machine's services with the ID that it has given up.
     package var replaced: [Instance] = []
-    /// For a registration in a zone where the machine has no such service: what it has in others.
+    /// The services with the same ID and address in other zones, if addresses may overlap: for an
+    /// update, and for a registration in a zone where the machine has no such service.
     package var elsewhere: [Instance] = []
     /// Whether the machine has further services with the ID in the node's zone.
     package var hasSiblings = false

@@ -63,6 +63,7 @@ package struct Query: Sendable {
             /// The client has its list from this process, however old the timestamp is.
             package static var hasOwnList: Options { Options(rawValue: 32) }
             /// The restart of an instance ends the wait too, although the timestamp stays the same.
+            /// So do new addresses of its host name.
             package static var endsAtRestart: Options { Options(rawValue: 64) }
             /// The client may have kept its timestamps in doubles, as JavaScript does.
             package static var mayBeRounded: Options { Options(rawValue: 128) }

@@ -50,8 +50,7 @@ extension Node {
         if new.liveness != old.liveness || new.servingSince != old.servingSince {
             noteTrafficChange(of: app, at: step.now)
         }
-        queueServices(of: old, new, news: change.news)
-        if new.version != old.version || change.record != nil { queueCopies(of: old, new, in: app) }
+        queueDependents(from: old, to: new, in: app, news: change.news)
     }
 
     private mutating func store(
@@ -147,8 +146,8 @@ extension Node {
         if registry.apps[Int(app)].states.total == 1 { emptiedApps.remove(record.key.app) }
         registry.setAmendment(state.amendment, of: slot)
         protocolRules.noteWrite(at: slot, in: app, from: nil, to: state, registry, at: step.wall)
-        queueServices(of: registry[slot], news: Health(writeOf: record.version, at: record.origin))
-        commitConsequences(in: &step)
+        let news = { Health(writeOf: record.version, at: record.origin) }
+        queueDependents(from: nil, to: registry[slot], in: app, news: news())
         return slot
     }
 
@@ -176,15 +175,15 @@ extension Node {
             removals.addCancel(
                 old.key, version: cancelled, age: age, isLasting: isLasting, at: step.now)
         }
-        queueCopies(of: old, in: app)
+        follow(removalOf: old, age: age, in: step)
+        queueDependents(
+            from: old, to: nil, in: app, news: Health(writeOf: cancelled ?? old.version, at: []))
         commitConsequences(in: &step)
         if registry.apps[Int(app)].states.total == 0 {
             emptiedApps.insert(old.key.app, at: step.now)
         }
         publish(app, version: cancelled, in: &step)
         watches.prune(app, &registry)
-        queueServices(of: old, news: Health(writeOf: cancelled ?? old.version, at: []))
-        commitConsequences(in: &step)
     }
 
     /// Lets all know that an app has changed. `version`: that of the write that changed it; nil if

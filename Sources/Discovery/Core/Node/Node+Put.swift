@@ -61,8 +61,6 @@ extension Node {
         publish(app, version: record.version, in: &step)
         noteRegistration(of: slot, in: step)
         regrade(slot, in: &step)
-        queueCopies(of: instance, in: app)
-        commitConsequences(in: &step)
         step.log(.added(instance))
         if !step.input.isCatchUp { step.logSlips(of: instance) }
         step.record(

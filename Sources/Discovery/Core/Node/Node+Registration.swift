@@ -12,7 +12,8 @@ extension Node {
             return step.respond(to: id, response)
         }
         let wasPermanent = isPermanent(key) || registration.replaces.contains { isPermanent($0) }
-        let (prospect, passed) = (prospect(of: registration), passedChecks(of: held, registration))
+        let prospect = prospect(of: registration, at: step.now)
+        let passed = passedChecks(of: held, registration)
 
         guard let write = versioned(registration, at: held, in: step) else {
             return step.respond(to: id, .noRoomInMetadata)
@@ -28,7 +29,7 @@ extension Node {
             }
             if !prospect.isProven { holdUntilFirstPass(slot, except: passed, in: &step) }
             if held == nil { removeUnlistedPredecessor(of: slot, on: sent.channel, in: &step) }
-            keys += follow(registration, at: slot, in: &step)
+            keys += follow(registration, prospect, at: slot, in: &step)
         }
 
         // A registration with a basis is an update, which may take the instance out of traffic.

@@ -162,6 +162,9 @@ package struct Node {
                 guard let app = registry.findApp(scheduled.app.packed.span) else { continue }
                 noteTrafficChange(of: app, at: step.now)
             }
+        case .addressesChanged(let key):
+            guard let app = registry.findApp(key.packed.span) else { break }
+            watches.noteNewAddresses(in: app, &registry, at: step.now)
         case .reconfigured(let new): reconfigure(new, in: &step)
         case .clientLeft(let id):
             watches.clientLeft(id, in: &step)

@@ -24,7 +24,8 @@ struct Spellings {
 }
 
 extension Registry {
-    /// The key of the app with instances that is spelled so, or else differs only in case.
+    /// The key of the app with instances that is spelled so, or else differs only in case. That may
+    /// be in the env, unless `admits` forbids it.
     func spelling(of key: AppKey, admits: (AppKey) -> Bool) -> AppKey? {
         func fitting(_ app: AppIndex?) -> AppKey? {
             guard let app, apps[Int(app)].instanceCount > 0 else { return nil }

@@ -28,7 +28,7 @@ struct Suffixes {
     }
 
     private static func hash(_ key: AppKey, from start: Int) -> UInt64 {
-        var text = Array(key.packed[key.env.range])
+        var text = key.packed[key.env.range].map(\.lowercased)
         text.append(0)
         for byte in key.packed[start..<key.appid.range.upperBound] {
             text.append(byte.lowercased)

@@ -46,6 +46,31 @@ struct Source: Equatable {
         return URLParts(Array(localNode))?.host != URLParts(node)?.host
     }
 
+    /// Whether the host is the literal of this address. A client on loopback counts as its node's
+    /// address.
+    func isAt(_ host: ArraySlice<UInt8>) -> Bool {
+        guard isKnown else { return false }
+        let (high, low) = Self.halves(of: bytes)
+        if Self.isLoopback((high, low)), localNode.flatMap({ URLParts(Array($0)) })?.host == host {
+            return true
+        }
+        if high == 0, low >> 32 == 0xFFFF {
+            return host.elementsEqual(bytes[12..<16].map(String.init).joined(separator: ".").utf8)
+        }
+        // The groups before and behind "::", which stands for zeros.
+        let groups = host.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
+        let (head, tail) = (
+            groups.prefix { !$0.isEmpty }, groups.drop { !$0.isEmpty }.drop(while: \.isEmpty)
+        )
+        let zeros = repeatElement(
+            [UInt8(ascii: "0")][...], count: max(0, 8 - head.count - tail.count))
+        let written = (head + zeros + tail).map {
+            UInt16(String(decoding: $0, as: UTF8.self), radix: 16)
+        }
+        return groups.count > 2
+            && written == (0..<8).map { UInt16(bytes[2 * $0]) << 8 | UInt16(bytes[2 * $0 + 1]) }
+    }
+
     /// Empty if there is none, or if it means another machine at `node`.
     func address(at node: [UInt8]) -> [UInt8] {
         isOfOtherNode(than: node) ? [] : Array(bytes.prefix(16))

@@ -11,8 +11,6 @@ struct AppSample {
     struct Zone {
         let name: [UInt8]
         var members: [(instance: Instance, count: Int)] = []
-        /// Whether an instance that is up has an IP address.
-        var hasIPAddress = false
     }
 
     /// A few milliseconds of work.
@@ -51,19 +49,6 @@ struct AppSample {
         } else {
             positions[zone][kind] = zones[zone].members.count
             zones[zone].members.append((instance, 1))
-        }
-        if !zones[zone].hasIPAddress, kind.before.standing.isUp {
-            zones[zone].hasIPAddress = instance.content.hasIPAddress
-        }
-    }
-}
-
-extension InstanceContent {
-    /// A host name has a letter, and no colon.
-    fileprivate var hasIPAddress: Bool {
-        unpacked.addrs.contains { address in
-            guard let host = URLParts(address)?.host, !host.isEmpty else { return false }
-            return host.contains(UInt8(ascii: ":")) || host.allSatisfy { $0 <= UInt8(ascii: "9") }
         }
     }
 }

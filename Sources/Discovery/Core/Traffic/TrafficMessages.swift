@@ -39,9 +39,6 @@ package struct TrafficEffect: Sendable {
     package struct App: Sendable {
         package let key: AppKey
         package let callers: [Caller]
-        /// The zones that get a share, but have no instance with an IP address, which xDS needs.
-        /// Empty if the app has none anywhere.
-        package var zonesWithoutIP: [[UInt8]] = []
         /// The zones that lose their last listed instance.
         package var emptiedZones: [[UInt8]] = []
     }

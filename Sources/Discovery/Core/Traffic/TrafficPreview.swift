@@ -204,13 +204,7 @@ struct TrafficPreview {
         if isChanged || !emptied.isEmpty || request.subject.app != nil,
             effect.apps.count < TrafficEffect.appsMax
         {
-            let used = Set(callers.flatMap { $0.after.map(\.zone) })
-            let lacking = sample.zones.filter { !$0.hasIPAddress }.map(\.name)
-            effect.apps.append(
-                .init(
-                    key: sample.app, callers: callers,
-                    zonesWithoutIP: lacking.count < sample.zones.count
-                        ? lacking.filter(used.contains) : [], emptiedZones: emptied))
+            effect.apps.append(.init(key: sample.app, callers: callers, emptiedZones: emptied))
         }
     }
 }

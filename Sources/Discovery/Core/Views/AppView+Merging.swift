@@ -50,11 +50,12 @@ extension CatalogView {
 }
 
 extension AppKey {
-    /// The packed key with the ASCII letters of its appid in lower case; nil if that has no
+    /// The packed key with the ASCII letters of its env and appid in lower case; nil if they have no
     /// capital.
     var folded: [UInt8]? {
         var folded = packed
-        for index in appid.range where packed[index] != packed[index].lowercased {
+        for index in env.range.lowerBound..<appid.range.upperBound
+        where index != env.range.upperBound && packed[index] != packed[index].lowercased {
             folded[index] = packed[index].lowercased
         }
         return folded == packed ? nil : folded

@@ -136,6 +136,15 @@ struct Watches {
         if polls.isWatched(app) { restarts.add(app, at: now) }
     }
 
+    /// Wakes the polls that a restart wakes. The second wake-up is for a reader that has just got its
+    /// response, and has not asked again yet.
+    mutating func noteNewAddresses(in app: AppIndex, _ registry: inout Registry, at now: Instant) {
+        registry.dropViews(app)
+        registry.noteRestart(in: app)
+        polls.changed(app, at: now)
+        restarts.add(app, at: now)
+    }
+
     mutating func schedule(_ scheduled: Scheduled, _ registry: inout Registry, at now: Instant) {
         registry.traffic.files[scheduled.app] = scheduled.schedule
         guard let app = registry.findApp(scheduled.app.packed.span), registry.steer(app) else {

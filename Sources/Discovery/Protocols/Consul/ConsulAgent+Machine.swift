@@ -6,7 +6,7 @@ internal import DiscoveryWire
 extension ConsulAgent {
     func setMachineMaintenance() throws(Rejection) -> Decoded {
         let (id, reason) = (ListedCheck.machineMaintenanceID, try maintenanceReason())
-        return try changeMachine { machine throws(Rejection) in
+        return try changeMachine(beginsMaintenance: reason != nil) { machine throws(Rejection) in
             guard let reason else { return try machine.remove(id) }
             let check = FixedCheck(id: id, name: "Node Maintenance Mode", notes: reason)
             return try machine.set(check: id, on: caller.node) { $0 = ConsulChecks(fixed: check) }
@@ -22,9 +22,10 @@ extension ConsulAgent {
 
     /// Such a write takes all services of a machine out, so it is refused where the node can see
     /// that the caller's address may stand for other machines.
-    private func changeMachine(_ write: @escaping (ConsulMachine) throws(Rejection) -> Write)
-        throws(Rejection) -> Decoded
-    {
+    private func changeMachine(
+        beginsMaintenance: Bool = false,
+        _ write: @escaping (ConsulMachine) throws(Rejection) -> Write
+    ) throws(Rejection) -> Decoded {
         if caller.isProxy || !ConsulService.isAddress(caller.address) {
             throw .unsupported(
                 "this would affect every service behind the proxy \(caller.address): name it in "
@@ -45,7 +46,10 @@ extension ConsulAgent {
                 zone = other
             }
             let machine = ConsulMachine(found, env: env, zone: zone, caller.context)
-            return .writes(try write(machine), then: [])
+            let twin =
+                beginsMaintenance && rule.addresses == .unknown
+                ? machine.twin(among: found.instances) : nil
+            return .writes(try write(machine), then: [], ending: twin.map(Self.stillInTraffic))
         }
     }
 }

@@ -32,9 +32,9 @@ extension ConsulAgent {
             caller.query.text("hash").flatMap { UInt64($0, radix: 16) }, try caller.hold
         )
         return try find(
-            .service(id), isForRead: true, orElse: { _ in .text(404, Self.unknown(service: id)) }
+            .service(id), to: .other, orElse: { _ in .text(404, Self.unknown(service: id)) }
         ) {
-            instance, _ in
+            instance, _, _ in
             let wait = ContentHashWait(known: hash ?? .zero, hold: hash == nil ? .zero : hold)
             return .blocking(
                 .app(instance.key.app), wait, AnyEncoder(AgentList.service(instance.key)))
@@ -47,8 +47,8 @@ extension ConsulAgent {
                 status: 404, contentType: isText ? ResponseHead.text : ConsulList.contentType),
             SharedBody(isText ? Array(Self.unknown(service: id).utf8) : ServiceHealth.unknown.bytes)
         )
-        return try find(.service(id), isForRead: true, orElse: { _ in .response(missing) }) {
-            instance, batch in
+        return try find(.service(id), to: .other, orElse: { _ in .response(missing) }) {
+            instance, _, batch in
             let list = AgentList.health(ofService: instance.key, scope, isText: isText)
             return .operation(
                 .query(Watched.app(instance.key.app).query(hold: .zero, in: &batch)),

@@ -15,7 +15,7 @@ struct ConsulAgent {
     let caller: ConsulCaller
     let rule: ConsulIDRule
 
-    typealias Step = (Instance, inout Batch) throws(Rejection) -> Decoded
+    typealias Step = (Instance, LookupResult, inout Batch) throws(Rejection) -> Decoded
 
     private var context: ProtocolContext { caller.context }
     private var query: Parameters { caller.query }
@@ -32,7 +32,7 @@ struct ConsulAgent {
     }
 
     func find(
-        _ id: ConsulID, to purpose: IDQuery.Purpose = .other, isForRead: Bool = false,
+        _ id: ConsulID, to purpose: IDQuery.Purpose,
         orElse missing: @escaping (LookupResult) throws(Rejection) -> Decoded,
         then step: @escaping Step
     ) throws(Rejection) -> Decoded {
@@ -41,9 +41,9 @@ struct ConsulAgent {
             if let instance = found.instance,
                 !instance.key.isOfMachine || instance.isRegistered(at: caller.address)
             {
-                return try step(instance, &batch)
+                return try step(instance, found, &batch)
             }
-            if !isForRead || found.isAmbiguous { try Self.checkAbsent(id, found) }
+            if purpose != .other || found.isAmbiguous { try Self.checkAbsent(id, found) }
             return try missing(found)
         }
     }
@@ -129,9 +129,21 @@ struct ConsulAgent {
     private func setMaintenance(of id: String, reason: String?, ifUnknown status: Int)
         throws(Rejection) -> Decoded
     {
-        try find(.service(id), orElse: Self.missed(status, Self.unknown(service: id))) {
-            instance, _ in .operatorAction(.maintenance, reason, for: instance)
+        let missed = Self.missed(status, Self.unknown(service: id))
+        return try find(.service(id), to: .update, orElse: missed) { instance, found, _ in
+            let action = Write.operatorAction(.maintenance, reason, for: instance)
+            let twin = reason == nil ? nil : found.elsewhere.first
+            return .writes(action, then: [], ending: twin.map(Self.stillInTraffic))
         }
+    }
+
+    /// The service in the other zone may be the same one, or that of another machine.
+    static func stillInTraffic(_ twin: Instance) -> Rejection {
+        Rejection(
+            "the maintenance applies in one zone, but the zone "
+                + "\(String(decoding: twin.zone, as: UTF8.self)) has a service with the same ID and "
+                + "address, which is not affected: set consul.addresses to \"unique\" if that is the "
+                + "same machine, or else to \"overlapping\"")
     }
 
     // MARK: Checks
@@ -219,9 +231,9 @@ struct ConsulAgent {
             return try register(ofMachine: check)
         }
         return try find(
-            .service(service),
+            .service(service), to: .update,
             orElse: Self.missed(500, "ServiceID \"\(Message.quote(service))\" does not exist")
-        ) { instance, _ throws(Rejection) in
+        ) { instance, _, _ throws(Rejection) in
             var checks = ConsulChecks(of: instance)
             checks.add(check)
             return .operation(.register(try checks.amendment(of: instance, context)))
@@ -234,16 +246,16 @@ struct ConsulAgent {
             let service = id.dropFirst(ListedCheck.serviceMaintenancePrefix.count)
             return try setMaintenance(of: String(service), reason: nil, ifUnknown: 200)
         }
-        let removal: Step = { instance, _ throws(Rejection) in
+        let removal: Step = { instance, _, _ throws(Rejection) in
             if instance.key.isOfMachine { return .writes(.cancel(instance.key), then: []) }
             var checks = ConsulChecks(of: instance)
             checks.remove(id)
             return .operation(.register(try checks.amendment(of: instance, context)))
         }
         return try find(
-            .ttl(id), to: .deregister,
+            .ttl(id), to: .removeCheck,
             orElse: { _ throws(Rejection) in
-                try find(.check(id), to: .deregister, orElse: Self.missed(200, ""), then: removal)
+                try find(.check(id), to: .removeCheck, orElse: Self.missed(200, ""), then: removal)
             }, then: removal)
     }
 }

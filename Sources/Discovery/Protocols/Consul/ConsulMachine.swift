@@ -36,6 +36,18 @@ struct ConsulMachine {
         instances.first { !$0.key.isOfMachine && ConsulRecord.of($0)?.id == id }
     }
 
+    /// A service of another zone that has the app, ID and address of a service here.
+    func twin(among all: [Instance]) -> Instance? {
+        let own = Set(instances.map(\.key).filter { !$0.isOfMachine })
+        return all.first { other in
+            let (appid, hostname) = (
+                other.key.packed.copy(other.key.appid), other.key.packed.copy(other.key.hostname)
+            )
+            let here = InstanceKey(env: env, appid: appid, zone: zone, hostname: hostname)
+            return other.zone != zone && here.map(own.contains) == true
+        }
+    }
+
     /// Throws if so many further records would be too many.
     func checkRoom(for checkIDs: [String]) throws(Rejection) {
         var keys = Set(instances.map(\.key).filter(\.isOfMachine))

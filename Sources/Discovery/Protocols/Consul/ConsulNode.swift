@@ -109,10 +109,4 @@ extension Instance {
     func isRegistered(at host: String) -> Bool {
         ExternalIDs(content)?.hosts.contains { $0.elementsEqual(host.utf8) } ?? false
     }
-
-    /// Whether this is the machine record that `catalog/register` describes its node with.
-    var describesMachine: Bool {
-        key.isOfMachine && key.packed[key.hostname.range].first == UInt8(ascii: "@")
-            && ExternalIDs(content)?.ids.count == 1
-    }
 }

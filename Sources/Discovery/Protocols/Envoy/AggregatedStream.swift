@@ -44,6 +44,7 @@ final class AggregatedStream: StreamExchange {
     /// The newest timestamp of the endpoints that were sent. It comes back on the next stream.
     private var version: Int64 = 0
     private var client: Client?
+    private let isLocal: Bool
     private var isServed = false
     private var batching = Batching.unused
     private var nonce: UInt32 = 0
@@ -62,14 +63,18 @@ final class AggregatedStream: StreamExchange {
         let zone: [UInt8]
         let env: [UInt8]
         let quota: ClusterQuota
+        let hosts: ResolvedHosts
         let encoders = EncoderPool()
         private var texts = InternPool<[UInt8]>()
         private var lists = InternPool<[Name]>()
         fileprivate var typeURLs = ByKind([UInt8]())
         private var last = (version: Int64(-1), text: [UInt8]())
 
-        init(_ node: NodeSettings, quota: ClusterQuota = ClusterQuota()) {
-            self.quota = quota
+        init(
+            _ node: NodeSettings, quota: ClusterQuota = ClusterQuota(),
+            hosts: ResolvedHosts = ResolvedHosts()
+        ) {
+            (self.quota, self.hosts) = (quota, hosts)
             (zone, env) = (Array(node.zone.utf8), Array(node.env.utf8))
             for kind in XDS.Kind.allCases { typeURLs[kind] = Array(kind.typeURL.utf8) }
         }
@@ -91,7 +96,10 @@ final class AggregatedStream: StreamExchange {
         }
     }
 
-    init(_ settings: Defaults) { self.settings = settings }
+    /// `isLocal`: see `EndpointChoice`.
+    init(_ settings: Defaults, isLocal: Bool = false) {
+        (self.settings, self.isLocal) = (settings, isLocal)
+    }
 
     // MARK: Requests
 
@@ -189,9 +197,7 @@ final class AggregatedStream: StreamExchange {
         let target = Result { () throws(Rejection) in try self.target(of: name, for: client) }
         // Listeners and named clusters have a constant version, which names no list.
         let namesList = kind == .endpoints || name == ResourceName.wildcard
-        var subscription = Subscription(name, target, known: namesList ? resumed ?? 0 : 0)
-        subscription.followsRestarts = client.isGRPC
-        changes.begun.append(subscription)
+        changes.begun.append(Subscription(name, target, known: namesList ? resumed ?? 0 : 0))
     }
 
     private func target(of name: Name, for client: Client) throws(Rejection) -> Subscription.Target
@@ -204,7 +210,7 @@ final class AggregatedStream: StreamExchange {
         let choice = EndpointChoice(
             zone: client.zone,
             use: resource.scheme.map(AddressUse.named) ?? (client.isGRPC ? .grpc : .plainHTTP),
-            isForGRPC: client.isGRPC)
+            hosts: settings.hosts, isLocal: isLocal, isForGRPC: client.isGRPC)
         let encoder = StreamedAssignment(name: name, choice: choice)
         let app = AppKey(packed: settings.shared(resource.app.packed))
         return (.app(app), settings.encoders.shared(encoder))
@@ -214,6 +220,8 @@ final class AggregatedStream: StreamExchange {
 
     func take(_ response: Response, for name: Subscription.Name) -> Bool {
         isServed = true
+        // Endpoints without a body are held back; see `EndpointChoice.Assignment`.
+        if response.body.count == 0, name != ResourceName.wildcard { return hasMessage }
         let digest = response.head.version?.digest
         guard var resource = resources[name], resource.digest != digest else { return hasMessage }
         (resource.response, resource.digest) = (response, digest)

@@ -27,22 +27,25 @@ package struct EnvoyProtocol: RegistryProtocol {
             "envoy/endpoints", [.post], "/v3/discovery:endpoints", .query,
             encoder: AnyEncoder(StatusEncoder())
         ) { request, _, batch throws(Rejection) in
-            try Self.decode(request, context.node, &batch)
+            try Self.decode(request, context, &batch)
         }
         return settings.isEnabled ? [route] : []
     }
 
     package func streamRoutes(in context: ProtocolContext) -> [StreamRoute] {
-        let defaults = AggregatedStream.Defaults(context.node, quota: quota)
+        let defaults = AggregatedStream.Defaults(context.node, quota: quota, hosts: context.hosts)
         let path =
             "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"
-        let route = StreamRoute("envoy/ads", path) { AggregatedStream(defaults) }
+        let route = StreamRoute("envoy/ads", path) {
+            AggregatedStream(defaults, isLocal: $0 == .loopback)
+        }
         return settings.isEnabled ? [route] : []
     }
 
     private static func decode(
-        _ request: borrowing Request, _ node: NodeSettings, _ batch: inout Batch
+        _ request: borrowing Request, _ context: ProtocolContext, _ batch: inout Batch
     ) throws(Rejection) -> Decoded {
+        let node = context.node
         let body = try request.withBody { body throws(Rejection) in
             try JSONTree.read(body, "the body", valuesMax: valuesMax)
         }
@@ -55,14 +58,17 @@ package struct EnvoyProtocol: RegistryProtocol {
         let resource = try ResourceName(Array(name.utf8), env: Array(node.env.utf8))
         let locality = body["node"]["locality"]["zone"].text
         let zone = try Parameters([("zone", locality.isEmpty ? node.zone : locality)]).name("zone")
-        let known = max(0, Int64(version) ?? 0)
-        let apps = batch.store(apps: [(resource.app, known)])
+        let known = LoadAssignment.Version(version)
+        let apps = batch.store(apps: [(resource.app, known.latest)])
         // A refilling node gives a client with a list from before its start 503, so that the client
         // keeps its endpoints; see `Readiness`.
-        let wait = Query.Wait(hold: hold(request), options: [.emptyIsChange, .endsWithList])
+        let wait = Query.Wait(
+            hold: hold(request), options: [.emptyIsChange, .endsWithList, .endsAtRestart])
         var query = Query(.apps(apps), wait: wait)
         query.weightUse = .followed
-        let choice = EndpointChoice(zone: zone, use: resource.scheme.map(AddressUse.named) ?? .any)
+        let choice = EndpointChoice(
+            zone: zone, use: resource.scheme.map(AddressUse.named) ?? .any, hosts: context.hosts,
+            isLocal: request.source.scope == .loopback)
         let read = Decoded.operation(
             .query(query),
             AnyEncoder(LoadAssignment(name: name, choice: choice, known: known)))

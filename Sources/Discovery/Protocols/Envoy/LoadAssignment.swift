@@ -4,14 +4,23 @@ internal import DiscoveryWire
 
 /// Writes the endpoints of a caller as a `ClusterLoadAssignment` in JSON, for EDS over REST.
 struct LoadAssignment: ResponseEncoder {
+    struct Version: Hashable {
+        /// The timestamp of the list; 0 if Envoy has none.
+        var latest: Int64 = 0
+        /// See `EndpointChoice.Assignment`.
+        var addresses: UInt64 = 0
+
+        var text: String { "\(latest)" + (addresses == 0 ? "" : "-\(addresses)") }
+    }
+
     /// Where Envoy's subsets look for metadata.
     static let metadataNamespace = "envoy.lb"
 
     /// The resource's name, exactly as Envoy has asked for it.
     let name: String
     let choice: EndpointChoice
-    /// The version that Envoy has; 0 if none.
-    let known: Int64
+    /// The version that Envoy has.
+    let known: Version
 
     private static let head = ResponseHead(status: 200, contentType: "application/json")
 
@@ -21,19 +30,21 @@ struct LoadAssignment: ResponseEncoder {
         guard case .apps(let views, _) = outcome, let view = views.first else {
             return StatusEncoder().encode(outcome, into: &body)
         }
-        // Envoy would apply the same list again.
-        if known > 0, view.latest == known {
+        let assignment = choice.assignment(of: view)
+        let version = Version(latest: view.latest, addresses: assignment.addresses)
+        // Envoy would apply the same list again. Without a list, it has nothing to lose.
+        if known.latest > 0, version == known || assignment.isHeldBack {
             return StatusEncoder().encode(.unchanged, into: &body)
         }
         let type = XDS.Kind.endpoints.typeURL
         body.bytes.append(#"{"resources":[{"@type":"\#(type)","clusterName":"#)
         body.bytes.append(quoted: name.utf8.span)
         body.bytes.append(#","endpoints":["#)
-        for (index, group) in choice.localities(of: view).enumerated() {
+        for (index, group) in assignment.localities.enumerated() {
             if index > 0 { body.bytes.append(",") }
             try append(group, of: view.app, to: &body)
         }
-        body.bytes.append(#"]}],"typeUrl":"\#(type)","versionInfo":"\#(view.latest)"}"#)
+        body.bytes.append(#"]}],"typeUrl":"\#(type)","versionInfo":"\#(version.text)"}"#)
         return Self.head
     }
 
@@ -49,7 +60,9 @@ struct LoadAssignment: ResponseEncoder {
         throws(MemoryShortage)
     {
         body.bytes.append(#"{"lbEndpoints":["#)
-        let rows = group.endpoints.map { ListRow($0.instance, variant: $0.weight) }
+        let rows = group.endpoints.map {
+            ListRow($0.instance, variant: UInt64($0.weight) ^ $0.resolvedHash)
+        }
         var items = try body.items(of: rows, in: app, as: Form(choice: choice, zone: group.zone)) {
             (0, group.endpoints[$0].json)
         }
@@ -58,6 +71,14 @@ struct LoadAssignment: ResponseEncoder {
         body.bytes.append(
             JSONTree.record(["region": .text(group.region), "zone": .text(group.zone)]).json)
         body.bytes.append(#","priority":\#(group.priority)}"#)
+    }
+}
+
+extension LoadAssignment.Version {
+    init(_ text: String) {
+        let parts = text.split(separator: "-", omittingEmptySubsequences: false)
+        latest = Int64(parts[0]) ?? 0
+        addresses = parts.dropFirst().first.flatMap { UInt64($0) } ?? 0
     }
 }
 

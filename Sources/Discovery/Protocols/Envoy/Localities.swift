@@ -12,13 +12,16 @@ struct Locality {
     struct Endpoint {
         let instance: Instance
         /// An IP address, as its shortest literal.
-        let host: String
+        fileprivate(set) var host: String
+        /// Whether the instance has registered a host name instead.
+        fileprivate let isNamed: Bool
         let port: UInt16
         /// The weight that the instance has registered.
         fileprivate var ownWeight: Int64
         /// The final weight.
         fileprivate(set) var weight: Int64
 
+        var resolvedHash: UInt64 { isNamed ? ByteHash.common.wide(host.utf8.span) : 0 }
         var hostname: ArraySlice<UInt8> { instance.key.packed[instance.key.hostname.range] }
         fileprivate var zone: ArraySlice<UInt8> { instance.key.packed[instance.key.zone.range] }
     }
@@ -35,6 +38,18 @@ struct Locality {
 
 /// Chooses the endpoints of a caller.
 struct EndpointChoice: Hashable {
+    struct Assignment {
+        fileprivate(set) var localities: [Locality] = []
+        /// A hash of the addresses that host names have led to; 0 if there are none.
+        fileprivate(set) var addresses: UInt64 = 0
+        fileprivate var isSettled = true
+        fileprivate var hasUndecidedName = false
+
+        /// Whether a client should keep the endpoints that it has: this node has only begun to
+        /// resolve the app's host names, or its resolver has left the app without an endpoint.
+        var isHeldBack: Bool { !isSettled || (hasUndecidedName && localities.isEmpty) }
+    }
+
     private typealias Endpoint = Locality.Endpoint
     private typealias ByZone = [[Endpoint]]
 
@@ -59,20 +74,58 @@ struct EndpointChoice: Hashable {
 
     let zone: [UInt8]
     let use: AddressUse
+    var hosts = ResolvedHosts()
+    /// Whether the caller is on this machine. No other caller is sent the loopback address of a name.
+    var isLocal = false
     var isForGRPC = false
 
     /// No address comes twice, no weight is 0, and the sum of a priority fits into 32 bits. gRPC
     /// would refuse the whole list for any of these.
-    func localities(of view: AppView) -> [Locality] {
-        let usable = view.zones.map { zone in
-            zone.instances.compactMap { $0.status == .up ? endpoint(of: $0) : nil }
-        }
+    func assignment(of view: AppView) -> Assignment {
+        var assignment = Assignment()
+        let usable = endpoints(of: view, &assignment) { $0.status == .up }
         let priorities =
-            usable.allSatisfy(\.isEmpty) ? [excluded(in: view)] : prioritize(usable, of: view)
-        return Self.merge(priorities).enumerated().flatMap { priority, zones in
+            usable.allSatisfy(\.isEmpty)
+            ? [excluded(in: view, &assignment)] : prioritize(usable, of: view)
+        assignment.localities = Self.merge(priorities).enumerated().flatMap { priority, zones in
             let divisor = zones.joined().reduce(0) { $0 + $1.weight } / Int64(Int32.max) + 1
             return zones.flatMap { group($0, priority: priority, dividingWeightsBy: divisor) }
         }
+        return assignment
+    }
+
+    /// One host name would make a client refuse the whole list. So a name gives way to its first
+    /// address, or is left out.
+    private func endpoints(
+        of view: AppView, _ assignment: inout Assignment, where isWanted: (Instance) -> Bool
+    ) -> ByZone {
+        let all = view.zones.map {
+            $0.instances.compactMap { isWanted($0) ? endpoint(of: $0) : nil }
+        }
+        let names = Set(all.joined().lazy.filter(\.isNamed).map(\.host))
+        if names.isEmpty { return all }
+        let known = hosts.lookUp(names, of: view.app)
+        assignment.isSettled = known.isSettled
+        if names.contains(where: { known.addresses[$0] == nil }) {
+            assignment.hasUndecidedName = true
+        }
+        let resolved: ByZone = all.map { zone in
+            zone.compactMap { endpoint in
+                guard endpoint.isNamed else { return endpoint }
+                guard
+                    let address = known.addresses[endpoint.host]?.first(where: {
+                        isLocal || !$0.isLoopback
+                    })
+                else { return nil }
+                var endpoint = endpoint
+                endpoint.host = address.description
+                return endpoint
+            }
+        }
+        assignment.addresses = resolved.joined().filter(\.isNamed).reduce(0) {
+            ByteHash.join($0, $1.resolvedHash)
+        }
+        return resolved
     }
 
     /// Priority 0 has the zones that `balance` uses. Priority 1 has the other zones, unless the
@@ -102,18 +155,20 @@ struct EndpointChoice: Hashable {
 
     /// A caller that can use none of the remaining instances is exempt from the traffic rules, as
     /// an app is that has no other instance. Evacuated instances go before a version with 0 %.
-    private func excluded(in view: AppView) -> ByZone {
-        let all = view.zones.map { zone in
-            zone.instances.compactMap { $0.standing == .healthy ? endpoint(of: $0) : nil }
-        }
+    private func excluded(in view: AppView, _ assignment: inout Assignment) -> ByZone {
+        let all = endpoints(of: view, &assignment) { $0.standing == .healthy }
         let evacuated = all.map { $0.filter { $0.instance.exclusion?.isOfSplit != true } }
         return evacuated.allSatisfy(\.isEmpty) ? all : evacuated
     }
 
-    /// One host name would make a client refuse the whole list.
+    /// An instance with an IP address depends on no name server.
     private func endpoint(of instance: Instance) -> Endpoint? {
         let addresses = InstanceAddresses(of: instance.content)
-        guard let address = addresses.best(for: use, where: \.isIP) else { return nil }
+        let literal = addresses.best(for: use, where: \.isIP)
+        guard
+            let address = literal
+                ?? addresses.best(for: use, where: { $0.host.utf8.allSatisfy(HostName.isNameByte) })
+        else { return nil }
         // An IPv4 address has only one spelling.
         let isIPv6 = address.host.utf8.span.has(":")
         guard let host = isIPv6 ? IPAddress(address.host)?.description : address.host else {
@@ -121,7 +176,7 @@ struct EndpointChoice: Hashable {
         }
         let own = instance.ownWeight
         return Endpoint(
-            instance: instance, host: host, port: address.port,
+            instance: instance, host: host, isNamed: literal == nil, port: address.port,
             ownWeight: min(own, Balancing.weightMax),
             weight: min(instance.shapedWeight?.value ?? own, Balancing.weightMax))
     }

@@ -12,10 +12,12 @@ struct StreamedAssignment: ResponseEncoder {
         guard case .apps(let views, _) = outcome, let view = views.first else {
             return StatusEncoder().encode(outcome, into: &body)
         }
+        let assignment = choice.assignment(of: view)
+        if assignment.isHeldBack { return ResponseHead(resourcesOf: view.latest, digest: 0) }
         var bytes: [UInt8] = []
         bytes.append(resource: .endpoints) { out in
             out.append(XDS.Assignment.cluster, bytes: name)
-            for locality in choice.localities(of: view) {
+            for locality in assignment.localities {
                 out.append(XDS.Assignment.localities) { write(locality, to: &$0) }
             }
         }

@@ -23,10 +23,13 @@ struct EurekaInstance {
     private var times: (registered: Int64, up: Int64, updated: Int64, dirty: Int64) = (0, 0, 0, 0)
 
     /// `marksWeight`: lets a node restore the own weight if the provider sends this copy back.
-    init(_ instance: Instance, for format: EurekaFormat, marksWeight: Bool = false) {
+    init(
+        _ instance: Instance, as id: ArraySlice<UInt8>, for format: EurekaFormat,
+        marksWeight: Bool = false
+    ) {
         let facts = InstanceFacts(instance)
         let own = instance.shown.decoded(EurekaRecord.self, for: EurekaRecord.key)
-        (id, app) = (String(decoding: instance.id, as: UTF8.self), facts.appid.uppercased())
+        (self.id, app) = (String(decoding: id, as: UTF8.self), facts.appid.uppercased())
         record = own ?? EurekaRecord(facts, checks: instance.declared.checks, for: format)
         metadata = facts.metadata
         if let weight = instance.shapedWeight?.reduced {
@@ -38,7 +41,9 @@ struct EurekaInstance {
             }
         }
         if own == nil {
-            metadata += Self.expectedMetadata(of: facts).filter { new in
+            metadata += Self.expectedMetadata(
+                of: facts, id: id == instance.id ? facts.hostname : self.id
+            ).filter { new in
                 !new.value.isEmpty && !facts.metadata.contains { $0.key == new.key }
             }
         }
@@ -56,11 +61,12 @@ struct EurekaInstance {
     }
 
     /// Spring prefers the instances of its own zone by the first key. kratos reads only the others.
-    private static func expectedMetadata(of facts: InstanceFacts) -> [(key: String, value: String)]
-    {
+    private static func expectedMetadata(of facts: InstanceFacts, id: String) -> [(
+        key: String, value: String
+    )] {
         [
             ("zone", facts.zone), ("Endpoints", facts.addresses.best(for: .any)?.url ?? ""),
-            ("ID", facts.hostname), ("Name", facts.appid), ("Version", facts.version),
+            ("ID", id), ("Name", facts.appid), ("Version", facts.version),
         ]
     }
 

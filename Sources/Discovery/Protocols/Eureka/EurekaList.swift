@@ -24,7 +24,8 @@ struct EurekaList: ResponseEncoder, ListForm {
         var byteCount: Int { 0 }
 
         func names(of instance: Instance) -> [String]? {
-            [String(decoding: instance.id, as: UTF8.self)]
+            let ids = instance.isFromEureka ? [instance.id] : [instance.id, instance.key.zonedID]
+            return ids.map { String(decoding: $0, as: UTF8.self) }
         }
     }
 
@@ -119,13 +120,16 @@ struct EurekaList: ResponseEncoder, ListForm {
         throws(MemoryShortage)
     {
         guard let first = app.instances.first else { return }
-        let rows = app.instances.map { ListRow($0, variant: app.showsAllWeights ? 1 : 0) }
+        let rows = app.instances.map {
+            ListRow($0, variant: (app.showsAllWeights ? 1 : 0) + (app.isZoned($0) ? 2 : 0))
+        }
         var items = try body.items(
             of: rows, in: first.key.app, as: self, separator: format.separator
         ) { index in
             let instance = rows[index].instance
             let rank: EurekaApp.Rank = instance.status == .up ? .up : .waiting
-            return (rank, app.bytes(of: .present(instance, .added), in: format))
+            let item = EurekaApp.Item.present(instance, .added, isZoned: app.isZoned(instance))
+            return (rank, app.bytes(of: item, in: format))
         }
         try items.append(to: &body)
     }
@@ -138,12 +142,18 @@ struct EurekaList: ResponseEncoder, ListForm {
         if case .instance(let id) = kind {
             let (all, alias) = (apps.lazy.flatMap(\.instances), ExternalIDs.alias(hostname: id))
             let aliased = all.filter { $0.content.value(for: ExternalIDs.aliasKey) == alias[...] }
-            guard let instance = all.first(where: { $0.id == id[...] }) ?? aliased.first,
+            let named = all.filter { $0.id == id[...] }
+            let zoned = all.first { !$0.isFromEureka && $0.key.zonedID == id[...] }
+            guard
+                let instance = named.first(where: \.isFromEureka) ?? named.first ?? aliased.first
+                    ?? zoned,
                 // fargo registers only if its ID is unknown. Its crash, or its mirrored copy,
                 // would last until a heartbeat.
                 !((instance.hasCrashed || instance.key.isOfCopy) && instance.runs(at: caller))
             else { return StatusEncoder().encode(.notFound(), into: &body) }
-            let item = EurekaInstance(instance, for: format, marksWeight: true).item(in: format)
+            let shownID = instance === zoned ? id[...] : instance.id
+            let item = EurekaInstance(instance, as: shownID, for: format, marksWeight: true).item(
+                in: format)
             return try write("instance", (item, []), to: &body) { _ in }
         }
         guard let app = apps.first else { return StatusEncoder().encode(.notFound(), into: &body) }

@@ -77,21 +77,11 @@ package final class NativeDecoder {
             AnyEncoder(
                 NativeEncoder(
                     format: format, hidesNodeAddresses: true,
-                    readsEitherShape: Self.isOfBlademaster(request)))
-        case .polls where Self.isOfBlademaster(request): NativeEncoder.blademasterPolls
+                    readsEitherShape: request.isOfBlademaster))
+        case .polls where request.isOfBlademaster: NativeEncoder.blademasterPolls
         default: NativeEncoder.shared(for: format)
         }
     }
-
-    /// Blademaster is the HTTP client of the Go SDK, and of kratos before 2.0.
-    private static func isOfBlademaster(_ request: borrowing Request) -> Bool {
-        request.withHeader("User-Agent") { value in
-            guard let value, value.count >= blademaster.count else { return false }
-            return blademaster.holdsSame(as: value.extracting(first: blademaster.count))
-        }
-    }
-
-    private static let blademaster = Array("blademaster".utf8)
 
     /// Whether the client has its token in the addresses of its nodes, `x:TOKEN@host:port`.
     private static func hasPassword(_ request: borrowing Request) -> Bool {

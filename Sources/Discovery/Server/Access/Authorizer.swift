@@ -135,7 +135,7 @@ struct Authorizer {
         switch query.purpose {
         case .heartbeat where isMissing || principal.isAnonymous:
             own.add(namesakes: queue.look { $0.namesakes(of: query) })
-        case .deregister, .other:
+        case .deregister, .update, .removeCheck, .other:
             guard isMissing, principal.isAnonymous,
                 let app = queue.look({ $0.lookUp(lookup) { _ in true } }).app,
                 rights.refuse(principal, .write, app, to: caller) != nil

@@ -295,6 +295,7 @@ extension Gateway {
                 query, of: request, way: way, in: batch, at: now)
         else { return }
         reads.report(
-            miss, query, by: identity(of: request, entry), source: request.source.bits, in: &batch)
+            miss, query, by: identity(of: request, entry), source: request.source.bits,
+            needsShape: entry.route.native == .polls && request.isOfBlademaster, in: &batch)
     }
 }

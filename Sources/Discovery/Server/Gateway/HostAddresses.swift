@@ -19,7 +19,9 @@ final class HostAddresses {
             expiry = now + HostAddresses.staleNanoseconds
         }
 
-        func addresses(at now: UInt64) -> [IPAddress] { now < expiry ? found : [] }
+        func addresses(at now: UInt64) -> [IPAddress] { isDecided(at: now) ? found : [] }
+
+        func isDecided(at now: UInt64) -> Bool { now < expiry }
 
         func age(at now: UInt64) -> UInt64 { end.map { now - $0 } ?? .max }
     }
@@ -52,7 +54,7 @@ final class HostAddresses {
 
     init(loop: EventLoop) {
         self.loop = loop
-        names = NameCache(loop: loop) { $0.messages?.hosts.names }
+        names = NameCache(loop: loop) { $0.hosts?.names }
     }
 
     /// Starts a lookup, unless the addresses are fresh or there is no room for the name.
@@ -85,6 +87,17 @@ final class HostAddresses {
     func addresses(of name: String, for scope: SourceAddress.Scope) -> [IPAddress] {
         let all = entries[name]?.record.addresses(at: loop.monotonicNanoseconds) ?? []
         return scope == .loopback ? all : all.filter { !$0.isLoopback }
+    }
+
+    func awaitsFirstResult(_ name: String) -> Bool {
+        entries[name].map { $0.record.end == nil } ?? false
+    }
+
+    /// Sorted, because name servers rotate their records. Nil while the resolver has only failed.
+    func decidedAddresses(of name: String) -> [IPAddress]? {
+        let now = loop.monotonicNanoseconds
+        guard let record = entries[name]?.record, record.isDecided(at: now) else { return nil }
+        return record.addresses(at: now).sorted { ($0.width, $0.bits) < ($1.width, $1.bits) }
     }
 
     private func store(_ found: NameCache.Addresses, for name: String) {

@@ -22,7 +22,7 @@ final class MessageGateway {
         var app: AppKey?
     }
 
-    let hosts: HostAddresses
+    private let hosts: HostAddresses
     private unowned let loop: EventLoop
     private let context: GatewayContext
     private let authorizer: Authorizer
@@ -47,7 +47,7 @@ final class MessageGateway {
     private static let mergedViewsMax = 16
 
     /// Nil if no such protocol is on.
-    init?(loop: EventLoop, context: GatewayContext) {
+    init?(loop: EventLoop, context: GatewayContext, hosts: HostAddresses) {
         guard let served = context.protocols.messageProtocol, served.listen != nil else {
             return nil
         }
@@ -56,7 +56,7 @@ final class MessageGateway {
         protocolName = type(of: served).name
         row = context.counts[loop.index].row(protocolName)
         codec = served.codec(in: context.protocolContext)
-        hosts = HostAddresses(loop: loop)
+        self.hosts = hosts
         hosts.onChange = { [weak self] in self?.resumeSoon() }
     }
 
@@ -107,8 +107,11 @@ final class MessageGateway {
         let mark = batch.mark
         do throws(Rejection) {
             let caller = authorizer.isChecked(Self.policy.right) ? caller(message.sender) : nil
+            // A name without an env means exactly the node's env.
+            let own = context.protocolContext.node.env.utf8
+            let namesEnv = apps.first.map { !$0.packed[$0.env.range].elementsEqual(own) } ?? false
             let found = try authorizer.lookUp(
-                .app(apps), for: caller, Self.policy, in: context.queue)
+                .app(apps, foldsEnv: namesEnv), for: caller, Self.policy, in: context.queue)
             // The port is open during the sync at the start, when an app may be there in part.
             guard found.isComplete || found.app?.isOfNodes == true else { return .refused }
             guard let app = found.app else {

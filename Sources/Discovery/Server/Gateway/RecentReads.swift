@@ -63,7 +63,7 @@ struct RecentReads {
     /// Adds the report to the batch.
     mutating func report(
         _ miss: Miss, _ query: Query, by client: ClientIdentity, source: UInt64,
-        isUnverified: Bool = false, in batch: inout Batch
+        isUnverified: Bool = false, needsShape: Bool = false, in batch: inout Batch
     ) {
         if tags.isEmpty { tags = Array(repeating: 0, count: Self.placeCount) }
         tags[miss.place] = miss.tag
@@ -74,7 +74,7 @@ struct RecentReads {
         }
         if consumers.isEmpty { return }
         var report = ReadReport(consumers, source: source, isUnverified: isUnverified)
-        report.weightUse = query.weightUse
+        (report.weightUse, report.needsShape) = (query.weightUse, needsShape)
         if case .apps(_, let filter) = query.scope {
             report.zone = String(
                 decoding: batch.bytes[filter.zone.range].prefix(Self.zoneBytesMax), as: UTF8.self)

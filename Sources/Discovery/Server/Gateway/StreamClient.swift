@@ -32,7 +32,7 @@ final class StreamClient: GRPCStreamHandler {
         in gateway: StreamGateway
     ) {
         (self.stream, self.row, self.gateway) = (stream, row, gateway)
-        (exchange, protocolName) = (route.open(), route.protocolName)
+        (exchange, protocolName) = (route.open(stream.source.scope), route.protocolName)
         token =
             head.header("discovery-token").map { Array($0.utf8) }
             ?? head.header("authorization").flatMap { Token.read(authorization: Array($0.utf8)) }

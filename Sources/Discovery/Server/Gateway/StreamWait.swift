@@ -16,7 +16,6 @@ final class StreamWait {
     private var known: Int64
     let target: Result<Subscription.Target, Rejection>
     private var basis: Basis
-    private let followsRestarts: Bool
     /// How many queries in a row were refused for a limit.
     var overloadCount: Int32 = 0
     /// How many more pauses come before the next query.
@@ -47,7 +46,6 @@ final class StreamWait {
 
     init(_ subscription: Subscription, of client: StreamClient, isKnownShared: Bool) {
         (name, target, self.client) = (subscription.name, subscription.target, client)
-        followsRestarts = subscription.followsRestarts
         // A new stream gets every list again. The time tells an empty node to take none away.
         known = LatestTimestamp.justBefore(subscription.known)
         basis = known == 0 ? .nothing : isKnownShared ? .newestOfSeveral : .earlierList
@@ -76,8 +74,7 @@ final class StreamWait {
         case .app(let app):
             var wait = Query.Wait(
                 hold: basis == .newestOfSeveral ? min(hold, Self.catchUpTime) : hold,
-                consumer: batch.store(consumer), options: .emptyIsChange)
-            if followsRestarts { wait.options.insert(.endsAtRestart) }
+                consumer: batch.store(consumer), options: [.emptyIsChange, .endsAtRestart])
             if basis == .ownList { wait.options.insert(.hasOwnList) }
             return Query(.apps(batch.store(apps: [(app, known)])), wait: wait)
         case .catalog:

@@ -135,6 +135,7 @@ struct Daemon {
         var protocolContext = ProtocolContext(
             id: id, node: settings, wire: configuration.wire,
             host: configuration.advertise.isLoopback ? nil : configuration.advertise.host)
+        protocolContext.hosts = ResolvedHosts { loops[0].tell { $0.hostFollower?.review() } }
         protocolContext.cluster = configuration.clusterIdentity
         protocolContext.isStoreFailing = { [store = services.store] in
             !store.isWorking || store.isHung

@@ -1,5 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryProtocolKit
 internal import DiscoveryShared
 
 /// Collects the inputs of a loop's turn, runs them on the node's queue, and hands out what comes
@@ -20,7 +21,10 @@ final class LoopDriver: LoopDelegate {
     let gateway: Gateway
     private let streams: StreamGateway
     private let lists: WaitingLists
-    let messages: MessageGateway?
+    /// Only the first loop has these three.
+    let hosts: HostAddresses?
+    let hostFollower: HostFollower?
+    private let messages: MessageGateway?
     /// Only `callingLoop` has these three.
     let caller: PeerCaller?
     private let prober: Prober?
@@ -41,7 +45,11 @@ final class LoopDriver: LoopDelegate {
         lists = WaitingLists(loop: loop.index, context: context.gateway)
         gateway = Gateway(loop: loop, context: context.gateway, lists: lists)
         streams = StreamGateway(loop: loop, context: context.gateway, lists: lists)
-        messages = loop.index == 0 ? MessageGateway(loop: loop, context: context.gateway) : nil
+        hosts = loop.index == 0 ? HostAddresses(loop: loop) : nil
+        hostFollower = hosts.map {
+            HostFollower(loop: loop, hosts: $0, table: context.gateway.protocolContext.hosts)
+        }
+        messages = hosts.flatMap { MessageGateway(loop: loop, context: context.gateway, hosts: $0) }
         caller = loop.index == Self.callingLoop ? context.makeCaller(loop) : nil
         prober = loop.index == Self.callingLoop ? Prober(loop: loop) : nil
         turn = Turn(loop: loop.index, loopCount: context.loops.count)
@@ -90,6 +98,9 @@ final class LoopDriver: LoopDelegate {
         if let caller, caller.hasReplies { turn.batch.inputs += caller.takeReplies() }
         if let prober, prober.hasResults { turn.batch.inputs += prober.takeResults() }
         if let checker, checker.hasResults { turn.batch.inputs += checker.takeResults() }
+        if let hostFollower, !hostFollower.inputs.isEmpty {
+            turn.batch.inputs += exchange(&hostFollower.inputs, with: [])
+        }
         if context.stalls.isBehindStall(at: now.monotonic, hasBacklog: loop.hasLines) {
             gateway.dropAbandoned(from: &turn.batch)
         }

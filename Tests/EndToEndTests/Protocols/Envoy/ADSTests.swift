@@ -51,7 +51,7 @@ extension SideBySideTests {
             try node.add("a", "grpc://10.0.0.1:1", weight: 1)
             try node.add("b", "grpc://10.0.0.2:1", weight: 2)
             try node.add("c", "grpc://[::ffff:10.0.0.2]:1", weight: 1)
-            try node.add("d", "grpc://name:1")
+            try node.add("d", "grpc://[fe80::1%eth0]:1")
             try node.add("e", "grpc://10.0.0.5:1", [("zone", "sh002")])
             try node.add("f", "grpc://10.0.0.6:1", [("zone", "sh003")])
             try node.add("g", "grpc://10.0.0.1:1", [("zone", "sh004")])
@@ -273,7 +273,9 @@ extension SideBySideTests {
                 let form = Form.register("a", [("appid", app)])
                 #expect(try guarded.node.post("/discovery/register", form, header).code == 0)
             }
-            for app in 0..<9 { try guarded.node.add("a", "http://h:1", [("appid", "m.\(app)")]) }
+            for app in 0..<9 {
+                try guarded.node.add("a", "http://10.0.0.1:1", [("appid", "m.\(app)")])
+            }
             let limited = try ADS(
                 guarded.node, XDS.node(metadata: ["discovery.token": GuardedNode.token]))
             limited.ask(XDS.cluster, [])
@@ -281,7 +283,7 @@ extension SideBySideTests {
 
             let open = try NodeProcess(on + "envoy.clusters_max = 4")
             for app in own + (0..<9).map({ "m.\($0)" }) {
-                try open.add("a", "http://h:1", [("appid", app)])
+                try open.add("a", "http://10.0.0.1:1", [("appid", app)])
             }
             let all = try ADS(open)
             all.ask(XDS.cluster, [])

@@ -36,6 +36,10 @@ struct Tenant {
     }
 
     var address: String { "10.2.0.\(index)" }
+    var channel: Channel {
+        Channel(id: .max - 2_000 - UInt32(index), source: (0, 0xFFFF_0A02_0000 + UInt64(index)))
+    }
+
     var key: InstanceKey {
         Names.instance(app: Self.appNumber, zone: Host.zoneName(zone), provider: index)
     }
@@ -87,7 +91,7 @@ struct Tenant {
             case .register: .register(address: Array(address.utf8))
             case .report: .heartbeat
             case .deregister: .deregister
-            default: .other
+            default: .update
             }
         var query = IDQuery(
             env: Names.env, id: Array((action == .report ? Self.ids.check : Self.ids.service).utf8),
@@ -119,8 +123,9 @@ extension World {
         let found = own.node.lookUp(lookup) { _ in true }
         var batch = Batch()
         guard found.isComplete,
-            let operation = operation(action, of: tenant, found, &batch)
+            var operation = operation(action, of: tenant, found, &batch)
         else { return }
+        operation.attach(tenant.channel)
         trace.add(now, host.name, "operator", "\(action) \(Names.text(key))")
         see(.commanded(host, tenant, action, held: found.instance))
         lastChange = now

@@ -34,6 +34,8 @@ enum Observation {
     indirect case steered(TrafficReport)
     /// The node is about to carry out a request about a tenant. `held`: what it has of that.
     indirect case commanded(Host, Tenant, Tenant.Action, held: Instance?)
+    /// The node is about to carry out a request about a `Mover`.
+    case moving(Host, Mover.Action)
     /// The process of a provider is about to end.
     case killed(provider: Int)
     case probed(Host, provider: Int, Probe.Result)

@@ -79,6 +79,7 @@ extension World {
         settings.fetchAge = -TimeSpan.nanosecond
         settings.hasStore = hasStore(host)
         settings.addressesOverlap = options.seed.isMultiple(of: 2)
+        settings.isolatesApps = Mover.isolatesApps(options)
         settings.cluster.configured = seeds
         settings.cluster.hasSeedNames = LateStore.hasSeedName(options)
         settings.cluster.buckets = World.bucketCount

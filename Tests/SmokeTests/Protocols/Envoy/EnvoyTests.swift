@@ -36,10 +36,10 @@ extension SmokeTests {
             }
         }
 
-        @Test func `zone, env and scheme choose the endpoints, and names are left out`() throws {
+        @Test func `zone, env and scheme choose the endpoints, and links are left out`() throws {
             let instances = [
                 ("a", [("addrs", "http://10.0.0.1:80,grpc://[::1]:90")]),
-                ("b", [("addrs", "http://name:80,http://[fe80::1%eth0]:80")]),
+                ("b", [("addrs", "http://[fe80::1%eth0]:80")]),
                 ("c", [("zone", "sh002")]),
                 ("d", [("env", "uat"), ("addrs", "tcp://10.0.0.4:1")]),
             ]

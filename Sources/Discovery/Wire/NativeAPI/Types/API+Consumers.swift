@@ -36,6 +36,8 @@ extension API {
         package var weights = ""
         /// Empty unless the consumer reads only one zone.
         package var zone = ""
+        /// See `ReadReport.needsShape`.
+        package var needsShape = false
         package var lastRead = WallTime.epoch
 
         package init() {}
@@ -52,6 +54,7 @@ extension API {
             member("node", &node)
             member("weights", &weights)
             member("zone", &zone)
+            member("needs_shape", &needsShape, .sparse)
             member("last_read", &lastRead)
         }
     }
@@ -84,6 +87,7 @@ extension API.Consumer {
         node = row.node
         weights = row.weightUse.name
         zone = row.zone
+        needsShape = row.needsShape
         lastRead = row.lastRead
     }
 }

@@ -47,7 +47,6 @@ extension API {
     package struct AppEffect: JSONRecord {
         package var app = AppName()
         package var callers: [CallerEffect] = []
-        package var zonesWithoutIP: [String] = []
         package var emptiedZones: [String] = []
 
         package init() {}
@@ -55,7 +54,6 @@ extension API {
         package mutating func map(_ member: inout JSONMembers) {
             app.map(&member)
             member("callers", &callers)
-            member("zones_without_ip", &zonesWithoutIP, .sparse)
             member("emptied_zones", &emptiedZones, .sparse)
         }
     }
@@ -123,7 +121,6 @@ extension API.RuleReport {
                 body.after = JSONMap(shares: caller.after)
                 return body
             }
-            body.zonesWithoutIP = app.zonesWithoutIP.map { String(text: $0) }
             body.emptiedZones = app.emptiedZones.map { String(text: $0) }
             return body
         }

@@ -112,5 +112,6 @@ extension ConsumerPage.Row: ProtobufMessage {
                 WeightUse(rawValue: $0) ?? .unknown
             })
         field(9, &zone, .string)
+        field(10, &needsShape, .flag.unless(false))
     }
 }
