@@ -54,8 +54,9 @@ let program: [Target] = [
 
     // docs/internals/architecture.md describes these modules.
     module("Model", exclude: ["Balancing/README.md"], settings: .simulated),
-    module("Text", uses: ["DiscoveryModel"], settings: .simulated),
-    module("ClientRules", uses: ["DiscoveryModel", "DiscoveryText"], exclude: ["README.md"]),
+    module("JSONAndForms", uses: ["DiscoveryModel"], settings: .simulated),
+    module(
+        "ClientRules", uses: ["DiscoveryModel", "DiscoveryJSONAndForms"], exclude: ["README.md"]),
     module(
         "Core", uses: ["DiscoveryModel"],
         exclude: [
@@ -65,10 +66,10 @@ let program: [Target] = [
         ], settings: .simulated),
     module("BilibiliNodes", uses: ["DiscoveryCore"]),
     module(
-        "Wire", uses: ["DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryText"],
+        "Wire", uses: ["DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryJSONAndForms"],
         exclude: ["NodeFormats/FORMAT.md", "NodeFormats/README.md"], settings: .simulated),
     module("Filter"),
-    module("CommandLine", uses: ["DiscoveryShared", "DiscoveryWire"]),
+    module("CommandLine", uses: ["DiscoveryPlatform", "DiscoveryWire"]),
     module("Store", uses: ["CDiscoverySQLite", "DiscoveryCore", "DiscoveryWire"]),
     module(
         "HTTP",
@@ -77,22 +78,24 @@ let program: [Target] = [
             "CDiscoveryResolver", "CDiscoveryZlib",
         ],
         exclude: ["README.md"]),
-    module("Shared", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "CDiscoveryTime"]),
+    module(
+        "Platform", uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "CDiscoveryTime"]),
     module(
         "ProtocolKit",
-        uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryShared"]),
+        uses: ["DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryPlatform"]),
     module(
         "Server",
         uses: [
             "DiscoveryCore", "DiscoveryBilibiliNodes", "DiscoveryWire", "DiscoveryHTTP",
-            "DiscoveryProtocolKit", "DiscoveryShared", "DiscoveryStore", "CDiscoveryCrash",
+            "DiscoveryProtocolKit", "DiscoveryPlatform", "DiscoveryStore", "CDiscoveryCrash",
             "CDiscoveryOpenSSL", "CDiscoveryTOML",
         ] + protocols.map { .byName(name: $0.name) },
         exclude: ["README.md"]),
     module(
         "Commands",
         uses: [
-            "DiscoveryShared", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP", "DiscoveryStore",
+            "DiscoveryPlatform", "DiscoveryCore", "DiscoveryWire", "DiscoveryHTTP",
+            "DiscoveryStore",
             "DiscoveryCommandLine", "DiscoveryProtocolKit", "DiscoveryConsul", "DiscoveryEureka",
             "DiscoveryClientRules",
         ],
@@ -100,7 +103,7 @@ let program: [Target] = [
     .executableTarget(
         name: "Discovery",
         dependencies: [
-            "DiscoveryCommands", "DiscoveryServer", "DiscoveryShared", "DiscoveryWire",
+            "DiscoveryCommands", "DiscoveryServer", "DiscoveryPlatform", "DiscoveryWire",
             "DiscoveryCommandLine",
         ],
         path: "Sources/Discovery/Program", swiftSettings: .strict),
@@ -112,7 +115,7 @@ let libraries: [Target] = [
     module(
         "Client",
         uses: [
-            "DiscoveryModel", "DiscoveryText", "DiscoveryClientRules", "CDiscoveryCurl",
+            "DiscoveryModel", "DiscoveryJSONAndForms", "DiscoveryClientRules", "CDiscoveryCurl",
             .asyncHTTPClient, .nio("NIOCore"), .nio("NIOHTTP1"), .logging, .serviceLifecycle,
         ]),
     module("Testing", uses: ["DiscoveryClient", "DiscoveryCore", "DiscoveryWire", .logging]),
@@ -130,7 +133,7 @@ let testSupport: [Target] = [
         path: "Tests/Support/TestSupport", swiftSettings: .strict),
     .target(
         name: "ProcessSupport",
-        dependencies: ["TestSupport", "CDiscoveryOpenSSL", "DiscoveryShared"],
+        dependencies: ["TestSupport", "CDiscoveryOpenSSL", "DiscoveryPlatform"],
         path: "Tests/Support/ProcessSupport", swiftSettings: .strict),
     .target(
         name: "Simulator",
@@ -232,7 +235,7 @@ func api(_ folder: String, uses: [Target.Dependency] = [], exclude: [String] = [
     .target(
         name: "Discovery\(folder)",
         dependencies: [
-            "DiscoveryProtocolKit", "DiscoveryCore", "DiscoveryHTTP", "DiscoveryShared",
+            "DiscoveryProtocolKit", "DiscoveryCore", "DiscoveryHTTP", "DiscoveryPlatform",
             "DiscoveryWire",
         ] + uses,
         path: "Sources/Discovery/Protocols/\(folder)", exclude: exclude, swiftSettings: .strict)

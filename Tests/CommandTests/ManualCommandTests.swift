@@ -4,8 +4,8 @@ import Testing
 
 @testable import Discovery
 @testable import DiscoveryCommands
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 /// The commands that the manual types, and the help from which its reference is generated.
 @Suite struct ManualCommandTests {

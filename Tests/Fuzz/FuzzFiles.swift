@@ -4,8 +4,8 @@ internal import DiscoveryWire
 
 @testable internal import DiscoveryEnvoy
 @testable internal import DiscoveryHTTP
+@testable internal import DiscoveryPlatform
 @testable internal import DiscoveryServer
-@testable internal import DiscoveryShared
 
 /// The entry point of libFuzzer. Gives the same bytes to every parser of files, to the readers of
 /// the replication protocol, xDS and gRPC, and to filters. A trap or a sanitizer's report is a bug.

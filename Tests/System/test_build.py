@@ -247,7 +247,7 @@ class Manifest(unittest.TestCase):
                      for entry in targets[name]["dependencies"] if "product" not in entry]
         self.assertEqual(
             set(used), {"DiscoveryClient", "DiscoveryClientRules", "DiscoveryModel",
-                        "DiscoveryText", "CDiscoveryCurl"})
+                        "DiscoveryJSONAndForms", "CDiscoveryCurl"})
         self.assertIsNone(targets["CDiscoveryCurl"].get("pkgConfig"))
 
     def test_every_c_target_but_libevent_has_the_name_of_the_project(self):

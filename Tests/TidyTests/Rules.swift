@@ -21,8 +21,8 @@ enum Rules {
 
     /// All that each of these folders may import.
     static let pureFolders = [
-        "Model": [], "Text": ["DiscoveryModel"], "Core": ["DiscoveryModel"], "Filter": [],
-        "ClientRules": ["DiscoveryModel", "DiscoveryText"],
+        "Model": [], "JSONAndForms": ["DiscoveryModel"], "Core": ["DiscoveryModel"], "Filter": [],
+        "ClientRules": ["DiscoveryModel", "DiscoveryJSONAndForms"],
     ]
 
     static let protocols = [
@@ -55,7 +55,8 @@ enum Rules {
                 return "\(folder) is pure: pass in what \(module) would give"
             }
             if file.isUnder("Sources/Discovery/Client"), module.hasPrefix("Discovery"),
-                !["DiscoveryModel", "DiscoveryText", "DiscoveryClientRules"].contains(module)
+                !["DiscoveryModel", "DiscoveryJSONAndForms", "DiscoveryClientRules"].contains(
+                    module)
             {
                 return "the library compiles no server: move what it needs to Model or Text"
             }

@@ -37,7 +37,10 @@ import Testing
         #expect(lines(Rules.imports, core, "// import X\npublic import Glibc\n") == [2])
         #expect(lines(Rules.imports, "Sources/Discovery/Filter/A.swift", "import Glibc") == [1])
         let client = "Sources/Discovery/Client/A.swift"
-        #expect(lines(Rules.imports, client, "import DiscoveryText\nimport DiscoveryWire") == [2])
+        #expect(
+            lines(Rules.imports, client, "import DiscoveryJSONAndForms\nimport DiscoveryWire") == [
+                2
+            ])
         let server = "Sources/Discovery/Server/A.swift"
         #expect(lines(Rules.imports, server, "import CLibevent") == [1])
         #expect(lines(Rules.imports, server, "@preconcurrency import CLibevent") == [1])

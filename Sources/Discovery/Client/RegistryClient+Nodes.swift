@@ -1,9 +1,9 @@
 internal import DiscoveryClientRules
-internal import DiscoveryText
+internal import DiscoveryJSONAndForms
 
 /// Learns the nodes of the registry, and keeps the token and the writes from strangers.
 extension RegistryClient {
-    struct Stranger: Error, CustomStringConvertible {
+    struct NotOurNode: Error, CustomStringConvertible {
         var description: String { "the address does not belong to the cluster any more" }
     }
 
@@ -34,7 +34,7 @@ extension RegistryClient {
     func verify(_ node: String) async throws {
         if node == verifiedNode || nodes.given.contains(node) { return }
         let stated = try await api.cluster(at: node)
-        guard nodes.admits(stated) else { throw Stranger() }
+        guard nodes.admits(stated) else { throw NotOurNode() }
         verifiedNode = node
     }
 

@@ -1,5 +1,5 @@
 internal import DiscoveryClientRules
-internal import DiscoveryText
+internal import DiscoveryJSONAndForms
 
 #if Integrations
 internal import Logging

@@ -1,5 +1,5 @@
+internal import DiscoveryJSONAndForms
 internal import DiscoveryModel
-internal import DiscoveryText
 
 /// The instances of an app at one moment.
 public struct Snapshot: Sendable, Equatable {

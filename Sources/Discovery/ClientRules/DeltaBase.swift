@@ -1,4 +1,4 @@
-internal import DiscoveryText
+internal import DiscoveryJSONAndForms
 
 /// The list of one app as a node has sent it, to which its deltas are applied.
 struct DeltaBase: Sendable {

@@ -1,4 +1,4 @@
-package import DiscoveryText
+package import DiscoveryJSONAndForms
 
 /// What a provider sends next to keep its instance registered, and when.
 package struct HeartbeatPace: Sendable {

@@ -1,4 +1,4 @@
-package import DiscoveryText
+package import DiscoveryJSONAndForms
 
 /// The nodes that a client knows, the order in which it tries them, and which of them it trusts.
 ///

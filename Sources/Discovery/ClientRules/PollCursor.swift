@@ -1,4 +1,4 @@
-package import DiscoveryText
+package import DiscoveryJSONAndForms
 
 /// The timestamps and cursors that a consumer got with its last polls, and sends with the next one.
 ///

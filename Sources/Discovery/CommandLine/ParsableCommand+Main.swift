@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Glibc
 
 /// What a program prints at its end, and its exit code.

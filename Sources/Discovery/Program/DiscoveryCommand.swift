@@ -1,6 +1,6 @@
 import DiscoveryCommandLine
 internal import DiscoveryCommands
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The program: `discovery`, with its subcommands.
 @main

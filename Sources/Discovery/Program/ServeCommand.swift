@@ -1,6 +1,6 @@
 import DiscoveryCommandLine
+internal import DiscoveryPlatform
 internal import DiscoveryServer
-internal import DiscoveryShared
 
 /// `discovery serve`: reads the configuration, sets up the log and runs a node until it is stopped.
 struct ServeCommand: ParsableCommand {

@@ -1,6 +1,6 @@
 package import DiscoveryCore
 package import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 package import DiscoveryWire
 
 /// One kind of request of a protocol.

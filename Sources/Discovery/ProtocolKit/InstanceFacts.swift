@@ -1,5 +1,5 @@
 package import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// An instance as text, for protocols that have hosts and ports instead of URLs.

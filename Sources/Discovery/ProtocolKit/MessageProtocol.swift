@@ -1,6 +1,6 @@
 package import DiscoveryCore
 package import DiscoveryHTTP
-package import DiscoveryShared
+package import DiscoveryPlatform
 
 /// A protocol that reads the registry without HTTP: one message in, one out, in a UDP datagram or
 /// over TCP behind two bytes of length. It is served on `listen`.

@@ -1,5 +1,5 @@
 package import DiscoveryCore
-package import DiscoveryShared
+package import DiscoveryPlatform
 package import DiscoveryWire
 
 /// An API of the registry: routes that decode requests into operations, and encoders for their

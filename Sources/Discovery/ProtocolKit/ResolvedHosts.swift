@@ -1,9 +1,10 @@
 package import DiscoveryCore
-package import DiscoveryShared
+package import DiscoveryPlatform
 internal import Synchronization
 
 /// The addresses of instances' host names, for encoders on any thread. An encoder only says which
-/// names it needs. The first loop resolves them, and wakes an app's readers when an address changes.
+/// names it needs. The first loop resolves them, and wakes an app's readers when an address
+/// changes.
 package final class ResolvedHosts: Sendable {
     /// What is known of the host names of one app.
     package struct App: Equatable, Sendable {

@@ -1,6 +1,6 @@
 package import DiscoveryCore
 package import DiscoveryHTTP
-package import DiscoveryShared
+package import DiscoveryPlatform
 internal import DiscoveryWire
 
 package typealias HTTPHeader = (name: String, value: String)

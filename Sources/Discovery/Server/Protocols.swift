@@ -5,9 +5,9 @@ internal import DiscoveryDashboard
 internal import DiscoveryEnvoy
 internal import DiscoveryEureka
 internal import DiscoveryNativeAPI
+internal import DiscoveryPlatform
 internal import DiscoveryPrometheusTargets
 package import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// The protocols of a node, with their settings.
 package struct Protocols: Equatable, Sendable {

@@ -1,6 +1,6 @@
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 package import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Carries out the commands `serve` and `check-config`.

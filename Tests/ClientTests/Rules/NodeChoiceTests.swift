@@ -1,5 +1,5 @@
 import DiscoveryClientRules
-import DiscoveryText
+import DiscoveryJSONAndForms
 import Testing
 
 /// The first letter of a node says whether it is given, in the own zone, or in another zone.

@@ -1,5 +1,5 @@
 import DiscoveryClientRules
-import DiscoveryText
+import DiscoveryJSONAndForms
 import Testing
 
 @Suite struct PaceTests {

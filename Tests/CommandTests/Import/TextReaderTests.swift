@@ -1,4 +1,4 @@
-import DiscoveryShared
+import DiscoveryPlatform
 import Foundation
 import TestSupport
 import Testing

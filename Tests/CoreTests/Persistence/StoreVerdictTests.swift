@@ -69,10 +69,11 @@ import Testing
             switch seed {
             case .pending: hearing.pending += 1
             case .failed: hearing.failed += 1
-            case .empty: hearing.responses.append(Past())
-            case .serving: hearing.responses.append(Past(hasHistory: true))
-            case .knowing: hearing.responses.append(Past(forgottenUntil: later, hasHistory: true))
-            case .knowingAndWaiting: hearing.responses.append(Past(forgottenUntil: later))
+            case .empty: hearing.responses.append(RemovalHistory())
+            case .serving: hearing.responses.append(RemovalHistory(hasHistory: true))
+            case .knowing:
+                hearing.responses.append(RemovalHistory(forgottenUntil: later, hasHistory: true))
+            case .knowingAndWaiting: hearing.responses.append(RemovalHistory(forgottenUntil: later))
             }
         }
         return StoreVerdict(on: store, clusterName: name, now: Self.now, hearing)

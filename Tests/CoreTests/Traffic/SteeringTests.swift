@@ -89,7 +89,7 @@ struct SteeringTests {
             (.shares(from: "y"), .shares(["y": 1]), 1_060),
         ] as [(OperatorRule.Subject, OperatorRule, RecordVersion)] {
             let record = Record(key: subject.key, version: version, kind: .rule(rule))
-            rules.put(record, subject, rule, from: Beginning(instant: Instant(0)), at: Instant(0))
+            rules.put(record, subject, rule, from: RuleStart(instant: Instant(0)), at: Instant(0))
         }
         let kept = OperatorRule.Subject.shares(from: "y").key
         #expect(rules.restamp(after: 100) { $0 - 1_000 } == [kept] && rules.trafficRuleCount == 2)
@@ -195,7 +195,7 @@ struct SteeringTests {
             let subject = OperatorRule.Subject.spillOver(appKey("\(number)"))
             guard rules.hasRoom(for: subject, by: rule.author) else { return false }
             let record = Record(key: subject.key, version: 1, kind: .rule(rule), origin: [])
-            rules.put(record, subject, rule, from: Beginning(instant: Instant(0)), at: Instant(0))
+            rules.put(record, subject, rule, from: RuleStart(instant: Instant(0)), at: Instant(0))
             return true
         }
         let given = (0..<10_000).map { give($0, by: 1) } + (10_000..<15_000).map { give($0, by: 2) }
@@ -215,7 +215,7 @@ struct SteeringTests {
                 guard rules.hasRoom(for: subject, by: rule.author) else { continue }
                 let record = Record(key: subject.key, version: 1, kind: .rule(rule), origin: [])
                 rules.put(
-                    record, subject, rule, from: Beginning(instant: Instant(0)), at: Instant(0))
+                    record, subject, rule, from: RuleStart(instant: Instant(0)), at: Instant(0))
             }
         }
         #expect(rules.trafficRuleCount > RuleTable.countMax / 2)

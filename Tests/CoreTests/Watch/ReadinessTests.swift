@@ -7,14 +7,14 @@ import Testing
         let phase: Readiness.Phase
         let list: Readiness.List
         /// For a consumer, a consumer with an earlier list, a resolver and a provider.
-        let causes: [Withholding.Cause?]
+        let causes: [WithheldLists.Cause?]
 
-        init(_ phase: Readiness.Phase, _ list: Readiness.List, _ causes: [Withholding.Cause?]) {
+        init(_ phase: Readiness.Phase, _ list: Readiness.List, _ causes: [WithheldLists.Cause?]) {
             (self.phase, self.list, self.causes) = (phase, list, causes)
         }
     }
 
-    private static let served: [Withholding.Cause?] = [nil, nil, nil, nil]
+    private static let served: [WithheldLists.Cause?] = [nil, nil, nil, nil]
     private static let lists: [Readiness.List] = [
         .other, .short(isEmpty: false), .short(isEmpty: true),
     ]

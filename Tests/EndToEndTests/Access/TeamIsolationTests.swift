@@ -1,7 +1,7 @@
 import DiscoveryCore
 import DiscoveryHTTP
+import DiscoveryPlatform
 import DiscoveryProtocolKit
-import DiscoveryShared
 import DiscoveryWire
 import TestSupport
 import Testing

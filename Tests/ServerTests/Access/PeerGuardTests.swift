@@ -1,6 +1,6 @@
 import DiscoveryCore
 import DiscoveryHTTP
-import DiscoveryShared
+import DiscoveryPlatform
 import TestSupport
 import Testing
 

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 @Suite struct AddressRangeTests {
     struct Row: Sendable, CustomTestStringConvertible {

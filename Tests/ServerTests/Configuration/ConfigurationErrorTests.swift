@@ -1,7 +1,7 @@
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 /// Every rule: what is written, and the sentence that the operator reads.
 @Suite struct ConfigurationErrorTests {

@@ -4,8 +4,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 /// The files under config/, as an operator starts from them.
 @Suite struct ConfigurationFilesTests {

@@ -5,8 +5,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 @Suite struct ConfigurationTests {
     @Test func `the file of a bilibili node starts a node unchanged`() throws {

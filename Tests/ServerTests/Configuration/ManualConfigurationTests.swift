@@ -1,8 +1,8 @@
 import TestSupport
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 /// The keys in the manual, and the comments of config/discovery.toml, from which its reference is
 /// generated. `ConfigurationTests` check that this file has every key with its default.

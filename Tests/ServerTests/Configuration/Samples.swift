@@ -1,5 +1,5 @@
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 /// What the configuration tests start from: everything made up, nothing from this machine.
 enum Samples {

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 @Suite struct StoreSettingsTests {
     private static let name = "dev@127.0.0.1_7171"

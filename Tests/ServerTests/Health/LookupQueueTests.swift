@@ -1,5 +1,5 @@
 import DiscoveryHTTP
-import DiscoveryShared
+import DiscoveryPlatform
 import Testing
 
 @testable import DiscoveryServer

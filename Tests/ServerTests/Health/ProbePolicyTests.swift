@@ -1,5 +1,5 @@
 import DiscoveryCore
-import DiscoveryShared
+import DiscoveryPlatform
 import Testing
 
 @testable import DiscoveryServer

@@ -1,4 +1,4 @@
-import DiscoveryShared
+import DiscoveryPlatform
 import Testing
 
 @testable import DiscoveryServer

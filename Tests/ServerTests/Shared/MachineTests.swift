@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 @Suite struct MachineTests {
     private func groups(_ files: [String: String], in folder: TemporaryFolder) throws

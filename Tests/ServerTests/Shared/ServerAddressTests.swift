@@ -1,8 +1,8 @@
 import DiscoveryCore
 import Testing
 
+@testable import DiscoveryPlatform
 @testable import DiscoveryServer
-@testable import DiscoveryShared
 
 @Suite struct ServerAddressTests {
     @Test(

@@ -1,5 +1,5 @@
 import CDiscoveryOpenSSL
-import DiscoveryShared
+import DiscoveryPlatform
 import TestSupport
 
 /// A node with rights and an audit log. The table `shop` has `token`, and may write `dev/demo.*`.

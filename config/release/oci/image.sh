@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.."
 # buildah takes a short name as Docker does only if the name has this prefix.
 usual() { echo "docker://$(sed -n "s/^ARG $1=//p" Dockerfile)"; }
 
-version=$(grep -om1 '[0-9]\+\.[0-9]\+\.[0-9]\+' Sources/Discovery/Shared/Version.swift)
+version=$(grep -om1 '[0-9]\+\.[0-9]\+\.[0-9]\+' Sources/Discovery/Platform/Version.swift)
 # Only Docker's format has a health check.
 buildah build --format docker --isolation chroot --tag "discovery:$version" \
     --build-arg "BUILD_IMAGE=${BUILD_IMAGE:-$(usual BUILD_IMAGE)}" \

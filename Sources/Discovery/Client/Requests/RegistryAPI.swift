@@ -1,5 +1,5 @@
+internal import DiscoveryJSONAndForms
 internal import DiscoveryModel
-internal import DiscoveryText
 
 /// The requests of the registry's API. Each goes to one node.
 package struct RegistryAPI: Sendable {

@@ -1,4 +1,4 @@
-package import DiscoveryText
+package import DiscoveryJSONAndForms
 
 /// The code and the message of an answer.
 package struct RegistryAnswer: JSONReadable, Sendable {

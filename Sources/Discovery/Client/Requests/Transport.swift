@@ -1,4 +1,4 @@
-internal import DiscoveryText
+internal import DiscoveryJSONAndForms
 
 /// One request to a node of the registry.
 package struct RegistryRequest: Sendable, Equatable {

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// A shell that `--generate-completion-script` supports. Each script completes subcommands, options
 /// and their choices, and offers file names for any other value.

@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryStore
 internal import DiscoveryWire
 

@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// `discovery bench`: a load test of a temporary node, or of a running cluster.

@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// With 32 steps in a doubling, a percentile is at most 3 % too high.

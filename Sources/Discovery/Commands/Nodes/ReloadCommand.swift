@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// `discovery reload`: makes a running node read its configuration again.

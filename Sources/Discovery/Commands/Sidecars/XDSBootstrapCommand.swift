@@ -1,5 +1,5 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// `discovery xds-bootstrap`: the file that tells a gRPC program where the registry is.

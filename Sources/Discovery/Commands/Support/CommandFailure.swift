@@ -1,5 +1,5 @@
 package import DiscoveryCommandLine
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 package import DiscoveryWire
 
 /// Why a command failed. Scripts tell the reasons apart by the exit code.

@@ -1,4 +1,4 @@
-package import DiscoveryShared
+package import DiscoveryPlatform
 internal import DiscoveryWire
 import Glibc
 

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// Changes a text file that nodes follow.

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// Times as people read them, in the time zone of this machine.

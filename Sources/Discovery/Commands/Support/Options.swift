@@ -1,7 +1,7 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// Which nodes a command asks.
@@ -163,7 +163,8 @@ struct EnvOptions: ParsableArguments {
         throws(CommandFailure) -> String?
     {
         if let env = env ?? Environment["DEPLOY_ENV"] { return env }
-        return try registry.nearestZone(seconds) == Trial.zone ? Trial.env : nil
+        return try registry.nearestZone(seconds) == DefaultZoneAndEnv.zone
+            ? DefaultZoneAndEnv.env : nil
     }
 }
 

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// A file that a command replaces while other programs read it.

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// A token or a password for a header. No error shows it.
 enum Secret: Sendable {

@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// A length of time on the command line: `500ms`, `1.5m`, `1d12h`.

@@ -62,18 +62,18 @@ extension Cluster {
         peers[peer].resends = Resends()
         peers[peer].statistics.divergent = 0
         let (zone, node) = (peers[peer].zone, peers[peer].node)
-        let heir = peers.firstIndex { other in
+        let nextRelay = peers.firstIndex { other in
             switch other.target {
             case .ownZone: node != nil && other.node == node
             case .relay: other.zone == zone
             case nil: false
             }
         }
-        guard let heir else { return abandon(outbox.dropWrites(), at: peer, in: &step) }
+        guard let nextRelay else { return abandon(outbox.dropWrites(), at: peer, in: &step) }
         acknowledge(outbox.releaseWaiting(), in: &step)
-        peers[heir].outbox.absorb(outbox)
-        peers[heir].renewals.absorb(renewals)
+        peers[nextRelay].outbox.absorb(outbox)
+        peers[nextRelay].renewals.absorb(renewals)
         // The former relay may not have passed on everything. Anti-entropy finds what is missing.
-        peers[heir].syncSoon(at: step.now)
+        peers[nextRelay].syncSoon(at: step.now)
     }
 }

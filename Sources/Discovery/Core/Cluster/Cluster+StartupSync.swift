@@ -3,7 +3,7 @@
 enum StartupSync {
     /// No peer is called yet.
     case notBegun
-    /// The seeds are only asked for their `Past`.
+    /// The seeds are only asked for their `RemovalHistory`.
     case asking
     /// `waiting`: the numbers of the seeds that may still send everything.
     case running(deadline: Instant, waiting: [UInt32])

@@ -75,7 +75,7 @@ struct Peer {
     /// Nil after a failed call, because what the peer has said before is outdated when it returns.
     var linkStatus: LinkStatus?
     /// What the peer has said last. A failed call does not take that back.
-    var past: Past?
+    var past: RemovalHistory?
     /// Whether the peer has started since it was last sent the heartbeats of all TTL checks.
     var lacksHeartbeats = true
     var link = PeerLink()

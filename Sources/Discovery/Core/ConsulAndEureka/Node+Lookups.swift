@@ -29,7 +29,7 @@ extension Node {
                     (foldsEnv || $0.isInEnv(of: first)) && admits($0)
                 }
                 result.lastAdmitted = keys.last(where: admits)
-                let short = watches.readiness.shortApps
+                let short = watches.readiness.incompleteApps
                 if !short.isEmpty, keys.contains(where: { short.contains($0) && admits($0) }) {
                     result.isWithheld = true
                 }
@@ -52,7 +52,7 @@ extension Node {
             findMachine(name, env: env, &result, admits)
         case .node: result.zones = cluster.zones
         case .id(let query):
-            if watches.readiness.shortApps.lacksApp { result.isWithheld = true }
+            if watches.readiness.incompleteApps.lacksApp { result.isWithheld = true }
             slots = services(query, isForRenewal: isForRenewal, &result, admits)
         }
         result.isAmbiguous = slots.count > 1
@@ -109,7 +109,7 @@ extension Node {
         let slots = search.services(judgingAt: wall, &result, admits)
         if slots.isEmpty, isForRenewal, findsShortApps, !protocolRules.ids.hasKnown(search.subject)
         {
-            watches.readiness.shortApps.noteHeartbeat(ofID: search.subject)
+            watches.readiness.incompleteApps.noteHeartbeat(ofID: search.subject)
         }
         return slots
     }

@@ -146,7 +146,8 @@ extension CheckTable {
 
     /// Adds the entry of an instance whose checks have changed, with what still holds of `old`.
     mutating func insert(
-        _ checks: [Check], after old: CheckedInstance, by mapping: CheckMapping, in step: inout Step
+        _ checks: [Check], after old: CheckedInstance, by mapping: CheckRenumbering,
+        in step: inout Step
     ) -> Int {
         let index = insert(
             CheckedInstance(slot: old.slot, key: old.key, checks: checks, at: step.now))
@@ -195,7 +196,7 @@ extension CheckTable {
 
     func headers(of slot: Slot, keptIn new: [Check]) -> [CheckHeader] {
         guard let entry = entry(of: slot), !entry.headers.isEmpty else { return [] }
-        return headers(of: entry, in: new, CheckMapping(from: entry.checks, to: new).target)
+        return headers(of: entry, in: new, CheckRenumbering(from: entry.checks, to: new).target)
     }
 
     /// Only an unchanged check keeps its headers. Otherwise an update could send the secrets of one

@@ -178,7 +178,7 @@ struct HealthMonitor {
 
     /// Replaces the entry of an instance whose checks have changed. `update` must follow.
     mutating func change(
-        _ slot: Slot, to checks: [Check], by mapping: CheckMapping, in step: inout Step
+        _ slot: Slot, to checks: [Check], by mapping: CheckRenumbering, in step: inout Step
     ) {
         guard let old = table.entry(of: slot) else { return }
         forget(slot)

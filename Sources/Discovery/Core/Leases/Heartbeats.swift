@@ -17,7 +17,7 @@ struct Heartbeats {
     }
 
     private var heartbeats: [Heartbeat] = []
-    /// The slots whose time is made up; see `LastCall.Source.presumed`.
+    /// The slots whose time is made up; see `LastHeartbeat.Source.presumed`.
     private var presumed = BitSet()
     /// For instances whose TTL checks are renewed one by one: when each was. Never walked.
     private var byCheck: [Slot: [Instant]] = [:]
@@ -35,7 +35,7 @@ struct Heartbeats {
 
     func isPresumed(_ slot: Slot) -> Bool { presumed[Int(slot)] }
 
-    mutating func track(_ slot: Slot, from time: Instant, by source: LastCall.Source) {
+    mutating func track(_ slot: Slot, from time: Instant, by source: LastHeartbeat.Source) {
         while heartbeats.count <= Int(slot) { heartbeats.append(Heartbeat()) }
         heartbeats[Int(slot)] = Heartbeat(time: time, called: source == .provider ? time : .min)
         presumed[Int(slot)] = source == .presumed
@@ -80,7 +80,7 @@ struct Heartbeats {
 
     /// Returns whether the heartbeat is later than the last one. The slot must be tracked.
     @inline(__always)
-    mutating func record(_ slot: Slot, at time: Instant, by source: LastCall.Source) -> Bool {
+    mutating func record(_ slot: Slot, at time: Instant, by source: LastHeartbeat.Source) -> Bool {
         let last = heartbeats[Int(slot)]
         let called = source == .provider ? max(last.called, time) : last.called
         heartbeats[Int(slot)] = Heartbeat(time: max(last.time, time), called: called)

@@ -110,7 +110,7 @@ struct Leases {
     /// Starts the lease of an instance. `hasRenewed`: false if the client has only registered.
     mutating func grant(
         _ slot: Slot, of key: InstanceKey, _ declared: Declarations = Declarations(),
-        at renewed: Instant, by source: LastCall.Source, hasRenewed: Bool = true,
+        at renewed: Instant, by source: LastHeartbeat.Source, hasRenewed: Bool = true,
         claim: Claim = .nothing
     ) {
         let isPermanent = declared.lifetime == .permanent
@@ -138,7 +138,7 @@ struct Leases {
         let (old, last) = (self[slot], heartbeats[slot])
         let isShorter = declared.leaseLength ?? settings.lease < length(of: slot)
         let isNew = old.state == .none || (isShorter && (old.state == .fresh || isPermanent(slot)))
-        let source: LastCall.Source =
+        let source: LastHeartbeat.Source =
             isNew || heartbeats.isPresumed(slot) ? .presumed : last.isDirect ? .provider : .record
         end(slot)
         grant(
@@ -187,7 +187,7 @@ struct Leases {
 
     /// The hot path: one write to memory for a fresh lease. `renewed` is before now if the client
     /// renewed at another node. A time before the last renewal changes nothing.
-    mutating func renew(_ slot: Slot, at renewed: Instant, by source: LastCall.Source) {
+    mutating func renew(_ slot: Slot, at renewed: Instant, by source: LastHeartbeat.Source) {
         let index = Int(slot)
         guard heartbeats.record(slot, at: renewed, by: source) else { return }
         if !leases[index].hasRenewed { noteFirstRenewal(of: slot) }

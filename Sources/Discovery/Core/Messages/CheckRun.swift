@@ -32,26 +32,3 @@ package struct CheckRun: Sendable {
 /// Why the node may not make a check that was registered from `source`; nil if it may, or if only
 /// the addresses of a name can tell. A pure function.
 package typealias CheckRule = @Sendable (Check, _ source: [UInt8]) -> String?
-
-extension CheckRun.Result {
-    var outcome: CheckOutcome {
-        switch self {
-        case .connected, .status(200..<300): .passed
-        case .status(429), .inconclusive: .warned
-        case .status, .failed: .failed
-        case .timedOut: .timedOut
-        case .skipped, .interrupted: .skipped
-        }
-    }
-
-    /// A reason never contains the body of a response, because consumers can read it.
-    func reason(of check: Check) -> Reason {
-        switch self {
-        case .connected, .status(200..<300), .interrupted: .none
-        case .status(let code): .check(check, status: code)
-        case .inconclusive(let problem), .failed(let problem), .timedOut(let problem):
-            .check(check, problem)
-        case .skipped(let obstacle): .skipped(check, because: obstacle)
-        }
-    }
-}

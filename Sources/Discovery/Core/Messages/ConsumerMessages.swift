@@ -160,8 +160,10 @@ package struct ConsumerReport: Sendable {
 }
 
 extension Consumer {
-    /// The hashes of the name, if there is one, and of the address; see `Evacuations.hash`.
+    /// The hashes of the name, if there is one, and of the address; see `EvacuationIndex.hash`.
     var machines: [UInt64] {
-        [host, client.address].filter { !$0.isEmpty }.map { Evacuations.hash(of: Array($0.utf8)) }
+        [host, client.address].filter { !$0.isEmpty }.map {
+            EvacuationIndex.hash(of: Array($0.utf8))
+        }
     }
 }

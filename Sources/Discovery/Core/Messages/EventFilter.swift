@@ -41,14 +41,14 @@ struct EventMatcher {
             zones = Set(groups.map(\.name))
             return
         }
-        var hashes: Set = [Evacuations.hash(of: filter.hostname)]
+        var hashes: Set = [EvacuationIndex.hash(of: filter.hostname)]
         for group in groups {
             guard let app = filter.app,
                 let key = InstanceKey(app, zone: group.name, hostname: filter.hostname),
                 let instance = group.find(key)
             else { continue }
             zones.insert(group.name)
-            Evacuations.forEachMachine(of: key, instance.content) { hashes.insert($0) }
+            EvacuationIndex.forEachMachine(of: key, instance.content) { hashes.insert($0) }
         }
         machines = hashes
     }
@@ -94,7 +94,7 @@ struct EventMatcher {
     private mutating func hasInstance(on host: [UInt8]) -> Bool {
         let known = machines ?? groups.machines()
         machines = known
-        return known.contains(Evacuations.hash(of: host))
+        return known.contains(EvacuationIndex.hash(of: host))
     }
 }
 
@@ -105,7 +105,7 @@ extension [ZoneGroup] {
         for member in lazy.flatMap(\.members) {
             if hashes.count >= countMax { break }
             let instance = member.instance
-            Evacuations.forEachMachine(of: instance.key, instance.content) { hashes.insert($0) }
+            EvacuationIndex.forEachMachine(of: instance.key, instance.content) { hashes.insert($0) }
         }
         return hashes
     }

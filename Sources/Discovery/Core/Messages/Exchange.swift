@@ -36,7 +36,7 @@ package enum ExchangeReply: Equatable, Sendable {
     /// The node is reachable, but cannot respond to this query at present.
     case later
 
-    var past: Past? {
+    var past: RemovalHistory? {
         switch self {
         case .changes(let reply): reply.past
         case .entries(let differences): differences.past
@@ -123,7 +123,7 @@ package struct ChangesReply: Equatable, Sendable {
     package var isStuttering = false
     /// The zones that the responder has many records for, or gets a transfer of the registry from.
     package var backlogZones: [String] = []
-    package var past = Past()
+    package var past = RemovalHistory()
 
     package init() {}
 }
@@ -167,7 +167,7 @@ package struct Differences: Equatable, Sendable {
     /// the wire.
     package var skipped = 0
     /// Comes with a page of tombstones.
-    package var past: Past?
+    package var past: RemovalHistory?
 
     package init() {}
 }

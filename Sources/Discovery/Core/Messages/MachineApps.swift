@@ -1,6 +1,6 @@
 /// The apps that have an instance on each machine, which tells whose program a consumer is.
 package struct MachineApps: Sendable {
-    /// By `Evacuations.hash` of a machine's name: how many instances each app has there.
+    /// By `EvacuationIndex.hash` of a machine's name: how many instances each app has there.
     private var table: [UInt64: [AppKey: Int]] = [:]
 
     package init() {}
@@ -8,7 +8,7 @@ package struct MachineApps: Sendable {
     package var byteCount: Int { table.count * 200 }
 
     package mutating func apply(_ diff: CatalogDiff) {
-        for app in diff.apps where !Evacuations.isInternal(app.key.packed.span) {
+        for app in diff.apps where !EvacuationIndex.isInternal(app.key.packed.span) {
             for change in app.changes {
                 count(change.old, of: app.key, by: -1)
                 count(change.new, of: app.key, by: 1)
@@ -18,7 +18,7 @@ package struct MachineApps: Sendable {
 
     private mutating func count(_ instance: Instance?, of app: AppKey, by difference: Int) {
         guard let instance else { return }
-        Evacuations.forEachMachine(of: instance.key, instance.content) { machine in
+        EvacuationIndex.forEachMachine(of: instance.key, instance.content) { machine in
             let count = (table[machine]?[app] ?? 0) + difference
             table[machine, default: [:]][app] = count > 0 ? count : nil
             if table[machine]?.isEmpty == true { table[machine] = nil }

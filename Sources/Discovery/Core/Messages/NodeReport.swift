@@ -13,7 +13,7 @@ package struct NodeReport: Sendable {
     package let overdue: Int
     package let isSelfPreserving: Bool
     package let isProtectedAtStart: Bool
-    package let withholding: Withholding?
+    package let withholding: WithheldLists?
     package let isStopping: Bool
     /// Whether the node does not listen yet, because it is still asking the other nodes what they
     /// hold.

@@ -10,7 +10,7 @@ package enum StoreVerdict: Equatable, Sendable {
 
     /// What the seeds have said so far.
     package struct Hearing {
-        package var responses: [Past] = []
+        package var responses: [RemovalHistory] = []
         /// The seeds whose calls have failed, and the seeds whose first call is under way.
         package var failed = 0
         package var pending = 0

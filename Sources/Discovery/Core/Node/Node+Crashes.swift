@@ -70,8 +70,8 @@ extension Node {
     }
 
     /// A heartbeat that a peer passes on looks later by its time in transit, so it may be from
-    /// before the crash. If it is not, the peer ends the report itself; see `LastCall.Source`.
-    mutating func reviewCrash(of slot: Slot, after call: LastCall, in step: inout Step) {
+    /// before the crash. If it is not, the peer ends the report itself; see `LastHeartbeat.Source`.
+    mutating func reviewCrash(of slot: Slot, after call: LastHeartbeat, in step: inout Step) {
         let (time, transitMax) = (step.now - call.age, 2 * cluster.settings.callTimeout)
         guard let crash = crashes.reports.crash(of: slot), time >= crash.time else { return }
         switch call.source {

@@ -48,7 +48,7 @@ extension Node {
                 metadata: parts.metadata) ?? edit.content
 
         let (before, after) = (old.declared.checks, Declarations(edit.content).checks)
-        let mapping = CheckMapping(from: before, to: after)
+        let mapping = CheckRenumbering(from: before, to: after)
         edit.keptChecks = before.indices.compactMap { old in
             mapping.target(of: old).map { (old: old, new: $0) }
         }

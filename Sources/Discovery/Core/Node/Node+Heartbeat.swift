@@ -23,7 +23,7 @@ extension Node {
         if let check = renewal.check {
             noteHeartbeat(of: slot, check: Int(check), in: &step)
         } else {
-            let source: LastCall.Source =
+            let source: LastHeartbeat.Source =
                 isForeign ? .otherMachine : renewal.sender.isClient ? .provider : .olderPeer
             noteHeartbeat(of: slot, by: source, from: renewal.sender, in: &step)
         }
@@ -39,10 +39,10 @@ extension Node {
     /// Takes a heartbeat that was sent `age` ago, and passes it on if it is news.
     @inline(__always)
     mutating func noteHeartbeat(
-        of slot: Slot, by source: LastCall.Source, age: TimeSpan = .zero, from sender: Sender,
+        of slot: Slot, by source: LastHeartbeat.Source, age: TimeSpan = .zero, from sender: Sender,
         in step: inout Step
     ) {
-        let call = LastCall(source, age: step.aged(age))
+        let call = LastHeartbeat(source, age: step.aged(age))
         guard let known = noteLastCall(call, of: slot, in: &step) else { return }
         // The checking node of a TTL may be in another zone, and waits only half a second.
         let slack = checks.hasTTL(slot) ? .zero : leases.overdueAfter(of: slot) - known
@@ -52,7 +52,9 @@ extension Node {
     /// The only function that gives or renews a lease. Returns the age of the heartbeat that was
     /// known, if the call is later.
     @discardableResult
-    mutating func noteLastCall(_ call: LastCall, of slot: Slot, in step: inout Step) -> TimeSpan? {
+    mutating func noteLastCall(_ call: LastHeartbeat, of slot: Slot, in step: inout Step)
+        -> TimeSpan?
+    {
         guard leases.heartbeats[slot].isTracked else {
             if slot != own.slot, !leases.isPermanent(slot) { grantLease(to: slot, call, in: step) }
             return nil
@@ -75,7 +77,8 @@ extension Node {
         return age < known ? known : nil
     }
 
-    private mutating func grantLease(to slot: Slot, _ call: LastCall, in step: borrowing Step) {
+    private mutating func grantLease(to slot: Slot, _ call: LastHeartbeat, in step: borrowing Step)
+    {
         let instance = registry[slot]
         // An instance that starts in the future has the time of a clock that is ahead.
         let isAhead = instance.upSince > step.wall + 2 * TimeSpan.second

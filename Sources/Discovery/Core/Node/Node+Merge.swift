@@ -101,7 +101,7 @@ extension Node {
             spec = settings.spec(of: record.key, state)
         }
         let write = VersionedWrite(
-            record: record, state: state, spec: spec, call: LastCall(in: record))
+            record: record, state: state, spec: spec, call: LastHeartbeat(in: record))
         if let rejection = put(write, in: &step) {
             if case .refused(.overloaded, let message) = rejection {
                 step.log(.limitReached(message))

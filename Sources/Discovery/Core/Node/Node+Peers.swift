@@ -233,7 +233,7 @@ extension Node {
                 ? last.age(at: step.now) : step.now - max(last.called, .longAgo)
             return age < overdueAfter ? age : nil
         }
-        let source: LastCall.Source = changes.endsCrashReports ? .peer : .olderPeer
+        let source: LastHeartbeat.Source = changes.endsCrashReports ? .peer : .olderPeer
         noteHeartbeat(of: slot, by: source, age: renewal.age, from: changes.sender, in: &step)
         if !successors.isIdle { findPredecessors(of: slot, in: &step) }
         return nil

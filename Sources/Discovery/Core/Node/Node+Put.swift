@@ -4,13 +4,13 @@ struct VersionedWrite {
     let state: Record.State
     let spec: InstanceSpec
     /// What the write shows of the provider.
-    let call: LastCall
+    let call: LastHeartbeat
 }
 
 extension VersionedWrite {
     init(_ record: Record, _ state: Record.State, _ settings: NodeSettings) {
         let spec = settings.spec(of: record.key, state)
-        self.init(record: record, state: state, spec: spec, call: LastCall(in: record))
+        self.init(record: record, state: state, spec: spec, call: LastHeartbeat(in: record))
     }
 }
 
@@ -96,7 +96,7 @@ extension Node {
             updateUncounted(slot)
         }
         if hasNewChecks {
-            let mapping = CheckMapping(from: before.checksToRun, to: declared.checksToRun)
+            let mapping = CheckRenumbering(from: before.checksToRun, to: declared.checksToRun)
             checks.change(slot, to: declared.checksToRun, by: mapping, in: &step)
             leases.forgetCheckHeartbeats(of: slot)
             let kept = mapping.sources.map { $0.flatMap { $0 < ages.count ? ages[$0] : nil } }

@@ -88,7 +88,8 @@ extension Node {
         }
         let spec = settings.spec(of: key, state)
         let call =
-            held.map { signOfLife(in: registration, spec, of: $0, at: now) } ?? LastCall(.provider)
+            held.map { signOfLife(in: registration, spec, of: $0, at: now) }
+            ?? LastHeartbeat(.provider)
         let record = Record(
             key: key, version: version, kind: .instance(state), origin: own.origin, age: call.age)
         return VersionedWrite(record: record, state: state, spec: spec, call: call)
@@ -137,17 +138,17 @@ extension Node {
     /// An update is no heartbeat. It only starts the clock of a TTL that it adds.
     private mutating func signOfLife(
         in registration: Registration, _ spec: InstanceSpec, of slot: Slot, at now: Instant
-    ) -> LastCall {
-        let nothing = LastCall(.record, age: Record.noHeartbeat)
+    ) -> LastHeartbeat {
+        let nothing = LastHeartbeat(.record, age: Record.noHeartbeat)
         if registration.keepsExpiredTTL,
             checks.entries.entry(of: slot)?.hasExpiredTTL(leases.heartbeats, at: now) == true
         {
             return nothing
         }
-        guard registration.isUpdate else { return LastCall(.provider) }
+        guard registration.isUpdate else { return LastHeartbeat(.provider) }
         let old = registry[slot].declared.checks
         let addsTTL = spec.declared.checks.contains { $0.kind == .ttl && !old.contains($0) }
-        return addsTTL ? LastCall(.presumed) : nothing
+        return addsTTL ? LastHeartbeat(.presumed) : nothing
     }
 
     // MARK: 3. It is stored by `put`, and its checks begin

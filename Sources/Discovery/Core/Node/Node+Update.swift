@@ -144,7 +144,7 @@ extension Node {
             _ = complete(&record, &state, at: slot, now: step.now)
         }
         let write = VersionedWrite(
-            record: record, state: state, spec: plan.spec, call: LastCall(in: record))
+            record: record, state: state, spec: plan.spec, call: LastHeartbeat(in: record))
         replace(slot, by: write, in: &step)
         if let check = request.check { noteHeartbeat(of: slot, check: Int(check), in: &step) }
         return old.key

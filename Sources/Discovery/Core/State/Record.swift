@@ -86,7 +86,7 @@ package struct Record: Equatable, Sendable {
     package static let noHeartbeat = TimeSpan.day
     /// Whether this is the deregistration of a permanent instance, which is remembered for longer.
     package var isLasting = false
-    /// Whether `age` is only an estimate; see `Beginning` and `LastCall.Source.presumed`.
+    /// Whether `age` is only an estimate; see `RuleStart` and `LastHeartbeat.Source.presumed`.
     package var isAgeEstimated = false
     /// For an eviction in the store: the instance as it was last written.
     package var last: Last?

@@ -30,7 +30,7 @@ struct AppReview {
     private(set) var postponedUntil: Instant?
 
     init(
-        of app: AppKey, _ groups: [ZoneGroup], _ shaping: Shaping?, _ evacuations: Evacuations,
+        of app: AppKey, _ groups: [ZoneGroup], _ shaping: Shaping?, _ evacuations: EvacuationIndex,
         generation: Int, at wall: WallTime
     ) {
         (self.app, self.shaping) = (app, shaping)

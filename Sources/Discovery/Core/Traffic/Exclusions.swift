@@ -5,18 +5,19 @@
 /// rules would do so together, the earlier one holds. The split counts as the earliest: a version
 /// that was rolled back is known to be bad, and an evacuated instance still works.
 struct Exclusions {
-    typealias Exclusion = Evacuations.Evacuation
+    typealias Exclusion = EvacuationIndex.Evacuation
 
-    private var evacuations = Evacuations()
+    private var evacuations = EvacuationIndex()
     private var split: (exclusion: Exclusion, rule: Split)?
     /// The keys of the rules that the app is exempt from.
     private(set) var exemptions: [InstanceKey]
 
     init(
-        of app: AppKey, _ evacuations: Evacuations, _ split: Split?, exemptions: [InstanceKey] = []
+        of app: AppKey, _ evacuations: EvacuationIndex, _ split: Split?,
+        exemptions: [InstanceKey] = []
     ) {
         self.exemptions = exemptions
-        if Evacuations.isInternal(app.packed.span) { return }
+        if EvacuationIndex.isInternal(app.packed.span) { return }
         self.evacuations = evacuations
         guard let split, split.percents.contains(0) else { return }
         let key = OperatorRule.Subject.split(app).key

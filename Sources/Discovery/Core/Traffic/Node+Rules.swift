@@ -9,7 +9,7 @@ extension Node {
             return .same
         }
         // After a pause, nobody knows for how long the record has waited.
-        let begin = Beginning(
+        let begin = RuleStart(
             instant: step.now - record.age,
             isEstimate: record.isAgeEstimated || step.input.age > .zero)
         for rival in registry.traffic.rules.rivals(of: subject) {

@@ -3,7 +3,7 @@ extension Registry {
     /// `nodeZones`: the zones that have nodes. The zone of a machine must be settled.
     func rejection(of request: TrafficRequest, nodeZones: [String]) -> Outcome? {
         let (subject, rules) = (request.subject, traffic.rules)
-        if let app = subject.app, Evacuations.isInternal(app.packed.span) {
+        if let app = subject.app, EvacuationIndex.isInternal(app.packed.span) {
             let what = subject.kind.isShaping ? "split or warm-up" : "schedule"
             return .refused(.invalid, "this app belongs to the registry, and has no \(what)")
         }
@@ -22,11 +22,11 @@ extension Registry {
             return .refused(.invalid, "an app may have rules for \(OperatorRule.zonesMax) zones")
         }
         let evacuations = [.zone, .machine].reduce(0) { $0 + rules.countsInForce[$1, default: 0] }
-        if subject.evacuatedZone != nil, evacuations >= Evacuations.countMax,
+        if subject.evacuatedZone != nil, evacuations >= EvacuationIndex.countMax,
             rules[subject.key]?.isOn != true
         {
             return .refused(
-                .overloaded, "at most \(Evacuations.countMax) evacuations may be in force")
+                .overloaded, "at most \(EvacuationIndex.countMax) evacuations may be in force")
         }
         return request.isForced ? nil : unknownName(in: request, nodeZones)
     }

@@ -5,7 +5,7 @@ struct RuleTable {
         var record: Record
         let subject: OperatorRule.Subject
         fileprivate(set) var rule: OperatorRule
-        let begin: Beginning
+        let begin: RuleStart
         var isOn: Bool
 
         /// When the rule ends. After its end: when it is forgotten.
@@ -64,7 +64,7 @@ struct RuleTable {
     /// How many rules about single apps each author has given.
     private var countsByAuthor: [[UInt8]: Int] = [:]
     private(set) var countsInForce: [OperatorRule.Subject.Kind: Int] = [:]
-    private(set) var evacuations = Evacuations()
+    private(set) var evacuations = EvacuationIndex()
     /// No rule ends, or is forgotten, before this time.
     private(set) var nextEnd: Instant?
     /// The keys that have changed, for the store.
@@ -152,7 +152,7 @@ struct RuleTable {
     }
 
     private func envRule(_ kind: OperatorRule.Subject.Kind, of app: AppKey) -> Entry? {
-        guard countsInForce[kind] != nil, !Evacuations.isInternal(app.packed.span) else {
+        guard countsInForce[kind] != nil, !EvacuationIndex.isInternal(app.packed.span) else {
             return nil
         }
         let env = app.packed.copy(app.env)
@@ -210,7 +210,7 @@ struct RuleTable {
     /// The record must be newer than its `rivals`.
     mutating func put(
         _ record: Record, _ subject: OperatorRule.Subject, _ rule: OperatorRule,
-        from begin: Beginning, at now: Instant
+        from begin: RuleStart, at now: Instant
     ) {
         remove(record.key)
         if case .schedule(let app) = subject {

@@ -97,7 +97,7 @@ struct TrafficPreview {
 
     /// Returns whether all apps are searched.
     mutating func locate(_ host: [UInt8], in registry: Registry) -> Bool {
-        let wanted = Evacuations.hash(of: host)
+        let wanted = EvacuationIndex.hash(of: host)
         var found = machineZones ?? []
         defer { machineZones = found }
         return walk(registry) { _, app in
@@ -119,7 +119,7 @@ struct TrafficPreview {
         var after = registry.traffic
         let subject = request.subject
         after.rules.put(
-            record, subject, record.rule ?? request.rule, from: Beginning(instant: now),
+            record, subject, record.rule ?? request.rule, from: RuleStart(instant: now),
             at: now)
         if let key = subject.app {
             guard let app = registry.findApp(key.packed.span) else { return true }
@@ -140,7 +140,9 @@ struct TrafficPreview {
             let app = registry.apps[nextApp]
             nextApp += 1
             work += 1
-            if app.instanceCount == 0 || Evacuations.isInternal(app.key.packed.span) { continue }
+            if app.instanceCount == 0 || EvacuationIndex.isInternal(app.key.packed.span) {
+                continue
+            }
             work += app.instanceCount * Self.instanceWork
             work += app.zones.count * app.zones.count * TrafficReviews.appWork
             guard visit(&self, app) else {

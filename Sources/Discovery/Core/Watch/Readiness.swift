@@ -15,7 +15,8 @@ struct Readiness {
     /// What a response would contain.
     enum List: Equatable {
         case nodes
-        /// One of the `ShortApps`, or a catalog that lacks instances or the name of such an app.
+        /// One of the `IncompleteApps`, or a catalog that lacks instances or the name of such an
+        /// app.
         case short(isEmpty: Bool)
         case other
     }
@@ -48,7 +49,7 @@ struct Readiness {
     private var hasBegunCopy = false
     private(set) var isFilled = false
     private var isRefusedBySeeds = false
-    var shortApps = ShortApps()
+    var incompleteApps = IncompleteApps()
     /// Whether a client has begun here by reading all instances, and not by asking for changes.
     /// Several programs may look like one client, so the first request decides. Never walked.
     private var hasReadWhole: [UInt64: Bool] = [:]
@@ -65,7 +66,8 @@ struct Readiness {
     // MARK: The decision
 
     /// Why the reader does not get the list; nil if it does. The first case that fits applies.
-    static func cause(in phase: Phase, _ list: List, for reader: Query.Reader) -> Withholding.Cause?
+    static func cause(in phase: Phase, _ list: List, for reader: Query.Reader) -> WithheldLists
+        .Cause?
     {
         switch (phase, list, reader) {
         // A client must be able to find another node, and a provider to learn that it is unknown.
@@ -81,37 +83,39 @@ struct Readiness {
 
     @inline(__always)
     func withholding(_ list: @autoclosure () -> List, from reader: Query.Reader, at now: Instant)
-        -> Withholding?
+        -> WithheldLists?
     {
         guard isRefilling, let cause = Self.cause(in: phase, list(), for: reader) else {
             return nil
         }
         let end = protectionEnd ?? refillEnd
-        return Withholding(cause: cause, remaining: isCopying ? nil : end.map { $0 - now })
+        return WithheldLists(cause: cause, remaining: isCopying ? nil : end.map { $0 - now })
     }
 
     /// False if the reader gets every list, so that a poll of many apps need not look at each.
     @inline(__always)
     func mayWithhold(from reader: Query.Reader) -> Bool {
-        isRefilling && (!shortApps.isEmpty || Self.cause(in: phase, .other, for: reader) != nil)
+        isRefilling
+            && (!incompleteApps.isEmpty || Self.cause(in: phase, .other, for: reader) != nil)
     }
 
     func list(of app: AppKey, isEmpty: Bool = false) -> List {
         if app.isOfNodes { return .nodes }
-        return shortApps.contains(app) ? .short(isEmpty: isEmpty) : .other
+        return incompleteApps.contains(app) ? .short(isEmpty: isEmpty) : .other
     }
 
     /// `needsAllInstances`: as in `Query`.
     func catalog(needsAllInstances: Bool, needsAllApps: Bool = false) -> List {
-        let isShort = needsAllInstances ? !shortApps.isEmpty : needsAllApps && shortApps.lacksApp
+        let isShort =
+            needsAllInstances ? !incompleteApps.isEmpty : needsAllApps && incompleteApps.lacksApp
         return isShort ? .short(isEmpty: false) : .other
     }
 
     /// The most that any client is denied.
-    func report(at now: Instant) -> Withholding? {
+    func report(at now: Instant) -> WithheldLists? {
         let reader: Query.Reader = hasMetEarlierList ? .consumerWithEarlierList : .consumer
         var report = withholding(catalog(needsAllInstances: true), from: reader, at: now)
-        if report?.cause == .shortApp { report?.apps = shortApps.examples }
+        if report?.cause == .shortApp { report?.apps = incompleteApps.examples }
         return report
     }
 
@@ -191,6 +195,8 @@ struct Readiness {
             if protectionEnd ?? .max <= step.now { protectionEnd = nil }
         }
         if wasProtected, !isProtected { step.log(.startupProtectionEnded) }
-        if !isRefilling { (shortApps, hasReadWhole, hasMetEarlierList) = (ShortApps(), [:], false) }
+        if !isRefilling {
+            (incompleteApps, hasReadWhole, hasMetEarlierList) = (IncompleteApps(), [:], false)
+        }
     }
 }

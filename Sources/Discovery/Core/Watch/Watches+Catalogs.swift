@@ -104,13 +104,13 @@ extension Watches {
     }
 
     /// For a query of a catalog, or of everything.
-    func withholding(of query: Query, at now: Instant) -> Withholding? {
+    func withholding(of query: Query, at now: Instant) -> WithheldLists? {
         let list = readiness.catalog(
             needsAllInstances: query.needsAllInstances, needsAllApps: query.needsAllApps)
         return readiness.withholding(list, from: query.reader, at: now)
     }
 
-    private func withholding(of wait: CatalogWait, at now: Instant) -> Withholding? {
+    private func withholding(of wait: CatalogWait, at now: Instant) -> WithheldLists? {
         let needsAll = catalogs.watchers.waiter(at: wait.waiter).needsAllInstances
         let list = readiness.catalog(needsAllInstances: needsAll)
         return readiness.withholding(list, from: wait.reader, at: now)

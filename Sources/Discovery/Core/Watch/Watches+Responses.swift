@@ -20,7 +20,7 @@ extension Watches {
 
     @inline(__always)
     func withholding(of polled: PolledApp, _ registry: borrowing Registry, at now: Instant)
-        -> Withholding?
+        -> WithheldLists?
     {
         guard readiness.mayWithhold(from: polled.reader) else { return nil }
         let list = readiness.list(of: polled.key(in: registry))

@@ -1,7 +1,7 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCommands
+internal import DiscoveryPlatform
 internal import DiscoveryServer
-internal import DiscoveryShared
 internal import DiscoveryWire
 import Glibc
 

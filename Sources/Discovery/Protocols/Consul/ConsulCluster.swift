@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// What Consul says of its agents. The nodes are its servers, and each is its own leader, because

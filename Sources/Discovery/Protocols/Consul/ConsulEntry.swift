@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// An instance as Consul lists it: a node, a service on it, and the checks of both.

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// `X-Consul-Index`: the time at which a response became what it is, and three digits of its hash.
 ///

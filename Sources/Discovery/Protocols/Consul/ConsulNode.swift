@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryFilter
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A machine as Consul's clients see it. Its records and services store this form.

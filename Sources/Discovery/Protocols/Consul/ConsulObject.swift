@@ -1,6 +1,6 @@
 internal import DiscoveryCore
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A JSON object as Consul reads it: keys match in any case and with or without underscores, and

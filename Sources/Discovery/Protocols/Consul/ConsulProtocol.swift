@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+package import DiscoveryPlatform
 package import DiscoveryProtocolKit
-package import DiscoveryShared
 
 /// Consul's HTTP API for services. A data centre is a zone, a namespace an env, a service an app.
 package struct ConsulProtocol: RegistryProtocol {

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// A query for a list: what it asks the node, and how the outcome is to be listed.

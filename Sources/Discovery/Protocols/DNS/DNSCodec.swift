@@ -38,7 +38,7 @@ final class DNSCodec: MessageCodec {
         guard let question = DNSQuestion(message) else { return nil }
         let transport: DNSWriter.Transport =
             isStream ? .stream : scope == .internet ? .datagram : .privateDatagram
-        return DNSExchange(question, over: transport, codec: self)
+        return DNSQueryHandler(question, over: transport, codec: self)
     }
 
     /// Nil for a name outside the domains. `labels`: in lower case.

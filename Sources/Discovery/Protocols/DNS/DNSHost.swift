@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// What a record leads to: an IP address or a host name.
 final class DNSHost: Hashable {

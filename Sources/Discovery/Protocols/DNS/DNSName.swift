@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Which instances of an app a name stands for.
 struct DNSSelection: Equatable, Sendable {

@@ -1,5 +1,5 @@
+package import DiscoveryPlatform
 package import DiscoveryProtocolKit
-package import DiscoveryShared
 
 /// An authoritative name server for the apps of the registry. It does no recursion for callers.
 package struct DNSProtocol: MessageProtocol {

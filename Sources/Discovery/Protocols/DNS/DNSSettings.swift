@@ -1,6 +1,6 @@
 internal import DiscoveryCore
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// The section `[dns]` of the configuration.
 struct DNSSettings: Equatable, Sendable {

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+package import DiscoveryPlatform
 package import DiscoveryProtocolKit
-package import DiscoveryShared
 internal import DiscoveryWire
 
 /// xDS, the protocol of Envoy and gRPC: all resources on one gRPC stream (ADS), or endpoints alone

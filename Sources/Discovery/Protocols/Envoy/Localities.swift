@@ -1,6 +1,6 @@
 internal import DiscoveryCore
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// Endpoints of one zone, and for gRPC of one weight.
 ///
@@ -75,7 +75,8 @@ struct EndpointChoice: Hashable {
     let zone: [UInt8]
     let use: AddressUse
     var hosts = ResolvedHosts()
-    /// Whether the caller is on this machine. No other caller is sent the loopback address of a name.
+    /// Whether the caller is on this machine. No other caller is sent the loopback address of a
+    /// name.
     var isLocal = false
     var isForGRPC = false
 

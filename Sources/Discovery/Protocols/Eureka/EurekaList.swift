@@ -1,6 +1,6 @@
 internal import DiscoveryCore
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// Writes the responses to Eureka's reads.

@@ -1,7 +1,7 @@
 package import DiscoveryCore
 internal import DiscoveryHTTP
+package import DiscoveryPlatform
 package import DiscoveryProtocolKit
-package import DiscoveryShared
 internal import DiscoveryWire
 
 /// Eureka's REST API, in the node's env. An app's name is its appid in capitals.

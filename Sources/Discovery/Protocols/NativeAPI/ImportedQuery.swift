@@ -81,7 +81,7 @@ private struct ImportedList: MaterializedList {
         var byteCount: Int { env.count + name.count }
 
         func owns(_ instance: Instance) -> Bool {
-            instance.content.value(for: Imports.sourceKey) == name[...]
+            instance.content.value(for: ImporterConventions.sourceKey) == name[...]
         }
     }
 
@@ -105,7 +105,8 @@ private struct ImportedList: MaterializedList {
     }
 
     static func digest(of instance: Instance) -> UInt64 {
-        Imports.digest(names(of: instance.key) + instance.content.addresses, instance.ownStatus)
+        ImporterConventions.digest(
+            names(of: instance.key) + instance.content.addresses, instance.ownStatus)
     }
 
     func own(_ instance: Instance?) -> Instance? {

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 package import DiscoveryProtocolKit
-internal import DiscoveryShared
 package import DiscoveryWire
 
 /// Decodes the requests of one loop, and keeps its buffers between them.

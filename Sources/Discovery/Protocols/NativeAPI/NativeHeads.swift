@@ -1,5 +1,5 @@
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The status and headers of bilibili nodes: HTTP 200 whatever the outcome, because kratos v2 takes

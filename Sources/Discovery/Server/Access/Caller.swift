@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The authenticated sender of an operation, whatever carried it.
 struct Caller {

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// What a running node learns about addresses, for `PeerGuard`. Callable from any thread.

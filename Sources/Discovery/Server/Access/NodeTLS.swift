@@ -1,5 +1,5 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The certificates of a node, read from the files that `[tls]` names.
 struct NodeTLS: Sendable {

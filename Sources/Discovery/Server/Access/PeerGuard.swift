@@ -1,5 +1,5 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Decides which callers may act as nodes of the cluster. The writes of a node are trusted: they
 /// set versions and go on to all other nodes, and those to `infra.discovery` decide which addresses

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The content of the file that `auth.file` names. The file says which callers may write and read
 /// which apps.
@@ -70,7 +70,7 @@ final class Principals: Sendable {
     /// them rights.
     let others: Principal
     /// Takes the place of `others` when the rights of that table have ended.
-    private let strangers: Principal
+    private let withoutRights: Principal
 
     /// `othersReadAll`: whether `[others]` has `read = ["*"]`.
     init(_ all: [Principal], othersReadAll: Bool = false) {
@@ -86,7 +86,7 @@ final class Principals: Sendable {
             deniesApps && others.read == nil && !othersReadAll
             ? Principal(
                 name: others.name, write: others.write, read: [], expires: others.expires) : others
-        strangers = Principal(name: others.name, read: deniesApps ? [] : nil)
+        withoutRights = Principal(name: others.name, read: deniesApps ? [] : nil)
     }
 
     /// Finds the principal that a caller is: by the token, or else by the certificate, or else by
@@ -107,7 +107,7 @@ final class Principals: Sendable {
         {
             return known
         }
-        let others = others.isInForce(at: now) ? others : strangers
+        let others = others.isInForce(at: now) ? others : withoutRights
         if withAddresses.isEmpty { return others }
         guard let address = IPAddress(caller.remote) else { return others }
         let known = withAddresses.filter {
@@ -123,7 +123,7 @@ final class Principals: Sendable {
     /// The principal of every caller without a token; nil if its address or certificate matters.
     func withoutToken(at now: Int) -> Principal? {
         guard withAddresses.isEmpty, certificates.isEmpty else { return nil }
-        return others.isInForce(at: now) ? others : strangers
+        return others.isInForce(at: now) ? others : withoutRights
     }
 
     /// The tables without what their file may vary freely: order, comments and white space. Nodes

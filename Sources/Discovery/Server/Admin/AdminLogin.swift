@@ -16,7 +16,7 @@ struct AdminLogin: Sendable {
     let isRequired: Bool
 
     /// Stands for a caller without a valid token.
-    private static let stranger = Principals.Principal(name: "a stranger", read: [])
+    private static let anonymous = Principals.Principal(name: "a stranger", read: [])
     private static let head = ReplyHead(
         status: 401, reason: "Unauthorized", contentType: "text/plain; charset=utf-8",
         headers: [(name: "WWW-Authenticate", value: "Bearer")])
@@ -38,11 +38,11 @@ struct AdminLogin: Sendable {
     func sender(of request: borrowing Request, _ peers: PeerGuard, on loop: EventLoop)
         -> Principals.Principal
     {
-        guard let token = Token.sent(with: request) else { return Self.stranger }
+        guard let token = Token.sent(with: request) else { return Self.anonymous }
         if peers.isClusterToken(token.span) { return Self.node }
         guard let principal = rights.principals?.owner(of: token),
             principal.isInForce(at: loop.wallSeconds)
-        else { return Self.stranger }
+        else { return Self.anonymous }
         return principal
     }
 
@@ -51,7 +51,7 @@ struct AdminLogin: Sendable {
         -> Bool
     {
         guard need != .nothing, case let sender = sender(of: request, peers, on: loop),
-            need == .operatorToken ? !sender.isOperator : sender === Self.stranger
+            need == .operatorToken ? !sender.isOperator : sender === Self.anonymous
         else { return false }
         if Token.sent(with: request) != nil {
             audit.noteRefusal(

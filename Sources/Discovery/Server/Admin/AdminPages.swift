@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 internal import Dispatch
 

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization

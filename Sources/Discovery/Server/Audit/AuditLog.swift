@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// The log of what operators do and of requests that were refused: a file of its own, with one JSON

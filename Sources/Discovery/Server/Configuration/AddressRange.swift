@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// One IP address, or all that share its first bits: `10.0.0.1`, `10.1.0.0/16`, `2001:db8::/32`.
 struct AddressRange: Sendable, Equatable, CustomStringConvertible {

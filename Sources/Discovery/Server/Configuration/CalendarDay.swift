@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// A day in UTC.
 struct CalendarDay: Sendable, Equatable, CustomStringConvertible {

@@ -1,7 +1,7 @@
 internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 extension Configuration {

@@ -1,6 +1,6 @@
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 extension Configuration {
     func loopConfiguration(_ certificates: NodeTLS?) -> LoopConfiguration {

@@ -1,8 +1,8 @@
 internal import DiscoveryBilibiliNodes
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// All settings of a node: who it is, where it listens, how much it may hold.
@@ -86,7 +86,9 @@ struct NodeIdentity: Sendable, Equatable {
     /// The hostname that this node registers itself with. Unique among the nodes.
     var host: String
 
-    fileprivate static let trial = [("zone", Trial.zone), ("DeployEnv", Trial.env)].map {
+    fileprivate static let trial = [
+        ("zone", DefaultZoneAndEnv.zone), ("DeployEnv", DefaultZoneAndEnv.env),
+    ].map {
         SettingEntry(
             origin: SettingReader.builtIn, spelling: "env.\($0)", table: "env", key: $0,
             value: .string($1))

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The environment variables of bilibili/discovery and of this project. They fill what the file
 /// leaves out.

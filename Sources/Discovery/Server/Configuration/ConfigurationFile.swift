@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// A TOML file as a flat list of keys, before they are checked.
 struct ConfigurationFile: Sendable, Equatable {

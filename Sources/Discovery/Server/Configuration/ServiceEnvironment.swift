@@ -1,5 +1,5 @@
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import Glibc
 
 /// The file of variables that systemd gives the Debian package's node. `check-config` reads the

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// One question per kind of value. Each notes the answer as the value in effect.
 extension SettingReader {

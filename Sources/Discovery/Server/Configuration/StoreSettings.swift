@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The `[store]` table: where a node keeps its records between two starts.
 struct StoreSettings: Sendable, Equatable {

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The `[tls]` table: a second address, at which the API is served over TLS, and TLS between nodes.
 struct TLSSettings: Sendable, Equatable {

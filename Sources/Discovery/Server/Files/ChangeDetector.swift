@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Tells from the metadata of files whether they have to be read again.
 struct ChangeDetector: Sendable {

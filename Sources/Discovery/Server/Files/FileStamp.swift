@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Glibc
 
 /// The metadata that changes when a file is written or replaced.

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The way of a routed request to the node: it is screened, decoded, authorized and submitted.
@@ -15,7 +15,7 @@ extension Gateway {
         _ request: borrowing Request, _ entry: Router.Entry, _ parameters: Parameters,
         _ entered: inout PendingRequest, _ batch: inout Batch
     ) throws(Rejection) -> Admission {
-        if try screening.holdsBack(request, Policy(of: entry.route.kind), authorizer.peers) {
+        if try requestGuard.holdsBack(request, Policy(of: entry.route.kind), authorizer.peers) {
             return .postponed
         }
         let decoded = try entry.route.decode(request, parameters, &batch)
@@ -64,7 +64,7 @@ extension Gateway {
                 try authorize(rest, of: request, entry, &entered, &batch)
                 let operation = first.operation(in: &batch)
                 let admission = try submit(operation, of: request, entry, &entered, &batch)
-                entered.sequel = Sequel(
+                entered.followUps = FollowUpOperations(
                     writes: rest[...], ending: ending?.outcome,
                     author: identity(of: request, entry),
                     channel: Channel(id: request.watchConnection(), source: request.clientBits))
@@ -73,7 +73,8 @@ extension Gateway {
                 entered.encoder = encoder
                 let read = Operation.query(watched.query(hold: .zero, in: &batch))
                 let admission = try submit(read, of: request, entry, &entered, &batch)
-                entered.sequel = Sequel(watching: watched, query, isCompressed: request.acceptsGzip)
+                entered.followUps = FollowUpOperations(
+                    watching: watched, query, isCompressed: request.acceptsGzip)
                 // The encoder keeps the parameters. A compiled filter is several times its text.
                 let queryBytes = request.withTarget { _, query in query.count }
                 if case .submitted = admission, queryBytes > 256 {
@@ -94,7 +95,7 @@ extension Gateway {
         // The request was screened by the kind that its route declares. If the decoder has made an
         // operation of another kind, the limits of that kind apply too.
         if operation.kind != entry.route.kind,
-            try screening.holdsBack(request, policy, authorizer.peers)
+            try requestGuard.holdsBack(request, policy, authorizer.peers)
         {
             return .postponed
         }

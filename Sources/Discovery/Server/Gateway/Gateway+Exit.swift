@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// How a request leaves the gateway: its outcome is audited, encoded, sent and counted.
@@ -14,8 +14,8 @@ extension Gateway {
     /// Responds to a request of this loop, unless it is over.
     func deliver(_ outcome: Outcome, to ticket: Ticket) {
         guard let request = pending.remove(ticket) else { return }
-        guard let sequel = request.sequel else { return finish(request, with: outcome) }
-        finish(request, with: sequel.replacing(outcome))
+        guard let followUps = request.followUps else { return finish(request, with: outcome) }
+        finish(request, with: followUps.replacing(outcome))
     }
 
     /// Responds when the loop has room. `LargeResponses` may end thousands of requests at once.
@@ -98,9 +98,11 @@ extension Gateway {
     /// Nil if the request goes on with another operation.
     @inline(__always)
     private func head(endingWith head: ResponseHead, _ request: PendingRequest) -> ResponseHead? {
-        guard let sequel = request.sequel else { return head }
+        guard let followUps = request.followUps else { return head }
         let waited = Int64(clamping: loop.monotonicNanoseconds) - Int64(clamping: request.start)
-        if let last = sequel.end(after: head, waited: TimeSpan(nanoseconds: waited)) { return last }
+        if let last = followUps.end(after: head, waited: TimeSpan(nanoseconds: waited)) {
+            return last
+        }
         if resumed.isEmpty { loop.handle.wake() }
         resumed.append(request.ticket)
         var request = request

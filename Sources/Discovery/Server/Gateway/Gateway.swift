@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The way of HTTP requests to the node. One for each loop, on its thread.
@@ -13,7 +13,7 @@ final class Gateway {
     let loop: EventLoop
     let context: GatewayContext
     let counts: RequestCounts
-    let screening: Screening
+    let requestGuard: RequestGuard
     let audit: PendingAudit
     /// By the position of the listener.
     private var routers: [Router]
@@ -23,7 +23,7 @@ final class Gateway {
     var pending = PendingRequests()
     var responder: Responder
     let lists: WaitingLists
-    /// The requests whose `Sequel` goes on in the next turn.
+    /// The requests whose `FollowUpOperations` goes on in the next turn.
     var resumed: [Ticket] = []
     /// The responses of this turn. They are counted together, under one lock.
     var responses: [RequestCounts.Sample] = []
@@ -33,7 +33,7 @@ final class Gateway {
         self.context = context
         self.lists = lists
         counts = context.counts[loop.index]
-        screening = Screening(loop: loop, context: context)
+        requestGuard = RequestGuard(loop: loop, context: context)
         audit = PendingAudit(context.audit)
         routers = context.protocols.routers(
             for: context.audiences, in: context.protocolContext, counts: counts)
@@ -54,7 +54,7 @@ final class Gateway {
 
     /// Adds the request's operation to the batch, or responds at once, or postpones the request.
     func receive(_ request: borrowing Request, into batch: inout Batch) {
-        if screening.refusesHost(of: request) { return }
+        if requestGuard.refusesHost(of: request) { return }
         let isAdmin = request.listener == context.adminListener
         if isAdmin, refusesAdmin(request) { return }
         let (router, method) = (routers[request.listener], request.method)
@@ -118,7 +118,7 @@ final class Gateway {
     func resume(into batch: inout Batch) {
         if resumed.isEmpty { return }
         for ticket in exchange(&resumed, with: []) {
-            guard let operation = pending.sequel(of: ticket)?.operation(in: &batch) else {
+            guard let operation = pending.followUps(of: ticket)?.operation(in: &batch) else {
                 continue
             }
             batch.inputs.append(.requested(RequestID(ticket.rawValue), operation))

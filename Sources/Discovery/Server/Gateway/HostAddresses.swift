@@ -1,5 +1,5 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The addresses of instances' host names, as the system's resolver last gave them. A name in use
 /// is refreshed in the background, so only its first message waits. On the first loop only.

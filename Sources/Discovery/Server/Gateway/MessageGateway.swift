@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The gateway's entry and exit for a `MessageProtocol`. A message has no token. It gets its

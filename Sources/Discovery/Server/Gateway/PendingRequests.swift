@@ -1,6 +1,6 @@
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// A request from its entry into the gateway until its exit. The node knows only its ticket.
 struct PendingRequest {
@@ -19,7 +19,7 @@ struct PendingRequest {
     var conventions: NativeConventions?
     /// Nil unless the client has asked for a `NodeStatement`.
     var audience: StatementAudience?
-    var sequel: Sequel?
+    var followUps: FollowUpOperations?
 }
 
 /// The clients behind one proxy for which a response holds.
@@ -43,8 +43,8 @@ struct PendingRequests {
     }
 
     /// Nil if the request is over.
-    func sequel(of ticket: Ticket) -> Sequel? {
-        slots[ticket.slot]?.ticket == ticket ? slots[ticket.slot]?.sequel : nil
+    func followUps(of ticket: Ticket) -> FollowUpOperations? {
+        slots[ticket.slot]?.ticket == ticket ? slots[ticket.slot]?.followUps : nil
     }
 
     /// Nil if the request is over.

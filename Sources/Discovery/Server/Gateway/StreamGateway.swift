@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The gateway's entry and exit for gRPC streams. One for each loop, on its thread.

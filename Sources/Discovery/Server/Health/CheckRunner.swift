@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Carries out the node's network checks, which Core bounds in number and rate. Used on the
 /// first loop's thread only.

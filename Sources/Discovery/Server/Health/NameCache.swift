@@ -1,5 +1,5 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Resolves the host names of checks, or those of instances. Used on the first loop's thread only.
 final class NameCache {

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The IP address and port in an address of an instance.
 struct ProbeTarget: Hashable {

@@ -1,8 +1,8 @@
 internal import CDiscoveryCrash
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 internal import Dispatch
 internal import Glibc
@@ -28,7 +28,7 @@ struct Daemon {
     private var configuration: Configuration { loaded.configuration }
 
     /// How long the node may take between the sync at the start and listening.
-    private static let opening = 30 * TimeSpan.second
+    private static let opener = 30 * TimeSpan.second
     /// How long the node goes on serving after the signal. Clients that were answered -503 ask once
     /// more before they go to another node.
     private static let farewell = TimeSpan.second
@@ -52,14 +52,14 @@ struct Daemon {
         #endif
         let services = try NodeServices(loaded, logger: logger)
         let reloader = SettingsReloader(loaded, services: services, logger: logger, load: load)
-        let opening = Opening()
-        let context = makeContext(services, reloader: reloader, onOpening: opening.begin)
+        let opener = ListenerOpener()
+        let context = makeContext(services, reloader: reloader, onOpening: opener.begin)
         let group = try startLoops(services, context)
         // The ports are bound by now, so a start on a taken port leaves no folder behind.
         try services.store.open(clusterName: configuration.clusterName)
         allowProbes(ownPorts: group.ports, context)
         services.watchFiles()
-        opening.prepare { cause, isFirst in
+        opener.prepare { cause, isFirst in
             guard openListeners(context) else { return false }
             if cause == .waiting { tellWaiting() } else { announce(group, context) }
             if isFirst { showLife(context) }
@@ -76,7 +76,7 @@ struct Daemon {
 
         let signal = wait(for: signals, terminal, reloader)
 
-        opening.cancel()
+        opener.cancel()
         services.scheduler?.stop()
         manager.tellStopping()
         logger.notice("stopping", metadata: ["signal": "\(signal)"])
@@ -100,7 +100,7 @@ struct Daemon {
     /// Makes the node, its queue, and the pages that show it.
     private func makeContext(
         _ services: NodeServices, reloader: SettingsReloader,
-        onOpening: @escaping @Sendable (Opening.Cause) -> Void
+        onOpening: @escaping @Sendable (ListenerOpener.Cause) -> Void
     ) -> LoopDriver.Context {
         let loops = services.loops
         let id = NodeID(UInt64.random(in: UInt64.min...UInt64.max))
@@ -208,8 +208,8 @@ struct Daemon {
         turn.batch.inputs.append(input)
         _ = context.queue.run(&turn, at: Clocks.now)
         turn.post(to: context.loops)
-        context.loops[LoopDriver.callingLoop].tell { [errands = turn.errands] driver in
-            driver.start(errands)
+        context.loops[LoopDriver.callingLoop].tell { [networkWork = turn.networkWork] driver in
+            driver.start(networkWork)
             driver.runNode()
         }
     }

@@ -1,5 +1,5 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The parts of a running node that are made before its registry and its loops.
 struct NodeServices: Sendable {

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// Takes over changed settings while the node runs.

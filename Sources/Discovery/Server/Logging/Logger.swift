@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// The node's log. Writes every event as one line, from any thread.

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 extension MetricsPage {
     func writeHealth(_ report: NodeReport, _ text: inout PrometheusText) {

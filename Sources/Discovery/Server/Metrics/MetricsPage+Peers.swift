@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// The metrics about the other nodes, of which there are at most `ClusterSettings.nodesMax`.

@@ -1,5 +1,5 @@
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import Synchronization
 
 /// Counts the responses of one loop by route and code, and how long they took. The loop writes once

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The value of a Date header, such as `Sun, 06 Nov 1994 08:49:37 GMT`.
 enum HTTPDate {

@@ -1,7 +1,7 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 
 /// Collects the inputs of a loop's turn, runs them on the node's queue, and hands out what comes
 /// back. One for each loop, on its thread.
@@ -120,7 +120,7 @@ final class LoopDriver: LoopDelegate {
         loop.setDeadline(monotonicNanoseconds: UInt64(clamping: deadline.nanoseconds))
         turn.post(to: context.loops)
         if !turn.own.isEmpty { deliver(turn.own) }
-        if !turn.errands.isEmpty { start(turn.errands) }
+        if !turn.networkWork.isEmpty { start(turn.networkWork) }
     }
 
     // MARK: For other threads, through `LoopHandle.tell`
@@ -150,20 +150,20 @@ final class LoopDriver: LoopDelegate {
         streams.deliver(response, toWait: number)
     }
 
-    /// Starts the errands, or hands them to the loop that does.
-    func start(_ errands: Turn.Errands) {
+    /// Starts the network work, or hands them to the loop that does.
+    func start(_ networkWork: Turn.NetworkWork) {
         guard let caller, let prober else {
-            return context.loops[Self.callingLoop].tell { $0.start(errands) }
+            return context.loops[Self.callingLoop].tell { $0.start(networkWork) }
         }
-        for call in errands.calls { caller.start(call) }
-        for probe in errands.probes { prober.start(probe) }
+        for call in networkWork.calls { caller.start(call) }
+        for probe in networkWork.probes { prober.start(probe) }
         // The action that makes `checker` may still be waiting behind this turn.
         if let checker {
-            for run in errands.checks { checker.start(run) }
-        } else if !errands.checks.isEmpty {
-            loop.handle.tell { $0.start(Turn.Errands(checks: errands.checks)) }
+            for run in networkWork.checks { checker.start(run) }
+        } else if !networkWork.checks.isEmpty {
+            loop.handle.tell { $0.start(Turn.NetworkWork(checks: networkWork.checks)) }
         }
-        // Some errands end without a request. The next turn takes their results.
+        // Some calls and probes end without a request. The next turn takes their results.
         if caller.hasReplies || prober.hasResults || checker?.hasResults == true {
             loop.handle.wake()
         }

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Dispatch
 internal import Synchronization
 
@@ -18,7 +18,7 @@ actor NodeQueue {
     private var node: Node
     private let log: NodeLog
     /// Called on this queue when the node's port is to be opened.
-    private let onOpening: @Sendable (Opening.Cause) -> Void
+    private let onOpening: @Sendable (ListenerOpener.Cause) -> Void
     private let store: StoreWriter
     private let waiting = Atomic(false)
     /// Empty between turns. Kept to reuse its memory.
@@ -34,7 +34,7 @@ actor NodeQueue {
 
     init(
         node: consuming Node, log: NodeLog, memory: MemoryBudget,
-        store: StoreWriter, onOpening: @escaping @Sendable (Opening.Cause) -> Void
+        store: StoreWriter, onOpening: @escaping @Sendable (ListenerOpener.Cause) -> Void
     ) {
         self.memory = memory
         executor = QueueExecutor(label: "discovery.node")
@@ -83,9 +83,9 @@ actor NodeQueue {
         for effect in effects {
             switch effect {
             case .answer(let id, let outcome): turn.add(outcome, for: id)
-            case .call(let call): turn.errands.calls.append(call)
-            case .probe(let probe): turn.errands.probes.append(probe)
-            case .check(let run): turn.errands.checks.append(run)
+            case .call(let call): turn.networkWork.calls.append(call)
+            case .probe(let probe): turn.networkWork.probes.append(probe)
+            case .check(let run): turn.networkWork.checks.append(run)
             case .waiting: open(as: .waiting)
             case .joined: open(as: .joined)
             case .judged(let verdict): store.follow(verdict)
@@ -98,7 +98,7 @@ actor NodeQueue {
         return node.nextDeadline
     }
 
-    private func open(as cause: Opening.Cause) {
+    private func open(as cause: ListenerOpener.Cause) {
         waiting.store(cause == .waiting, ordering: .relaxed)
         onOpening(cause)
     }

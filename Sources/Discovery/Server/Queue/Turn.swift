@@ -11,7 +11,7 @@ struct Turn: ~Copyable, Sendable {
 
     /// What the node wants done on the network. One value, so that whoever runs a turn passes all
     /// of it on: the node waits for the result of each for good.
-    struct Errands: Sendable {
+    struct NetworkWork: Sendable {
         var calls: [PeerCall] = []
         var probes: [Probe] = []
         var checks: [CheckRun] = []
@@ -32,7 +32,7 @@ struct Turn: ~Copyable, Sendable {
     var own: [Delivery] = []
     /// For requests of other loops, by loop: polls that were held there.
     var foreign: [[Delivery]]
-    var errands = Errands()
+    var networkWork = NetworkWork()
 
     init(loop: Int, loopCount: Int) {
         self.loop = loop
@@ -56,6 +56,6 @@ struct Turn: ~Copyable, Sendable {
     mutating func removeAll() {
         batch.removeAll()
         own.removeAll(keepingCapacity: true)
-        if !errands.isEmpty { errands.removeAll() }
+        if !networkWork.isEmpty { networkWork.removeAll() }
     }
 }

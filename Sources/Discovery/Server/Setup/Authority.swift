@@ -1,5 +1,5 @@
 internal import CDiscoveryOpenSSL
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Glibc
 
 /// A cluster's CA, which issues the certificates of nodes. All texts are PEM.

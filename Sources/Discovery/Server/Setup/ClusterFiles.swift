@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The texts that `discovery init` writes for people and for other programs.
 struct ClusterFiles {

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Carries out `discovery init`: completes the source of a cluster in a folder, and derives the
 /// files of each machine from it.

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The one configuration of a cluster, from which the file of each node is derived. Its `[zones]`
 /// lists the hosts of all nodes.

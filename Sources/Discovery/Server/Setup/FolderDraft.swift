@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Glibc
 
 /// Changes to a folder, which are collected first, so that a mistake leaves the folder as it is.

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryStore
 
 /// The folder of a node that is given none. It is named by the listening address, so a node whose

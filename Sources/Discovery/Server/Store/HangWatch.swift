@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// Tells other threads whether a write to a file has stalled.

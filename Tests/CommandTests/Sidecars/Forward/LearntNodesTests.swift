@@ -1,7 +1,7 @@
 import DiscoveryClientRules
 import DiscoveryCore
 import DiscoveryHTTP
-import DiscoveryShared
+import DiscoveryPlatform
 import DiscoveryWire
 import TestSupport
 import Testing

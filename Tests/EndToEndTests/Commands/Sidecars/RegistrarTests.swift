@@ -1,6 +1,6 @@
 import DiscoveryCommandLine
+import DiscoveryPlatform
 import DiscoveryServer
-import DiscoveryShared
 import Glibc
 import Synchronization
 import TestSupport

@@ -65,7 +65,7 @@ final class StoreChecker: Checker {
         if peer.isBilibili { runs[host.index]?.responders.insert(peer.index) }
         guard case .exchanged(let response) = reply.outcome else { return }
         runs[host.index]?.responders.insert(peer.index)
-        let past: Past? =
+        let past: RemovalHistory? =
             switch response {
             case .changes(let changes): changes.past
             case .entries(let differences): differences.past

@@ -42,7 +42,7 @@ struct CompactCodingTests {
         #expect(throws: Rejection.self) { try ExchangeReader.exchange(written.span) }
     }
 
-    private static let past = Past(forgottenUntil: RecordVersion(7), hasHistory: true)
+    private static let past = RemovalHistory(forgottenUntil: RecordVersion(7), hasHistory: true)
 
     @Test func `a page of tombstones has the responder's past`() throws {
         var (page, written) = (Differences(), [UInt8]())

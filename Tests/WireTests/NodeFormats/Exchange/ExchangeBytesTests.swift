@@ -65,7 +65,7 @@ import Testing
         (reply.wanted, reply.refused) = ([1, 2], [Self.key])
         reply.heard = [.init(renewal: 3, age: TimeSpan.millisecond)]
         reply.newer = [Self.record(.cancelled)]
-        reply.past = Past(forgottenUntil: 7, hasHistory: true)
+        reply.past = RemovalHistory(forgottenUntil: 7, hasHistory: true)
         var differences = Differences()
         (differences.bucketCount, differences.wanted) = (2, [Self.key])
         differences.records = [Self.record(.evicted)]

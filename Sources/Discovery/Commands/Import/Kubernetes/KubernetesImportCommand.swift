@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 internal import Dispatch
 
@@ -102,7 +102,7 @@ struct KubernetesImportCommand: ClientCommand {
     }
 
     func carryOut() throws(CommandFailure) {
-        Termination.begin(onHangUp: CommandCredentials.takeHangUp)
+        Termination.begin(onHangUp: CommandCredentials.ignoreHangUp)
         let registry = try nodes.connect(isFollowing: true)
         let source = "kubernetes/\(cluster)" + (namespace.map { "/\($0)" } ?? "")
         let naming = PodNaming(

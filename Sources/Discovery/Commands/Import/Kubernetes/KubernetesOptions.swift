@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// How to reach the API server. A pod needs none of these.
 struct KubernetesOptions: ParsableArguments {

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// When the API server may be called again, by its last header `Retry-After`.

@@ -1,7 +1,7 @@
 internal import DiscoveryConsul
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// The reads of one data centre of Consul. All go to its leader, so none is stale.

@@ -1,5 +1,5 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// `discovery mirror consul`.
 struct ConsulMirrorCommand: ClientCommand {

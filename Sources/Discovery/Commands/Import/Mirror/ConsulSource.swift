@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The services of a Consul. Consul does not always say which service has changed, so a sweep asks
 /// each service for its index, and reads those whose index is new. The services that the

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization

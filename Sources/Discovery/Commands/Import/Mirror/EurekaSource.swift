@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryEureka
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// The apps of a Eureka. The instances always come from the whole list. The delta tells when to

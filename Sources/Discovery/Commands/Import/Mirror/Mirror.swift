@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 import Glibc
 
@@ -18,7 +18,7 @@ struct Mirror {
 
     /// Gives the server the deadline of the command.
     init(_ options: MirrorOptions, reading server: inout SourceServer) throws(CommandFailure) {
-        if options.isFollowing { Termination.begin(onHangUp: CommandCredentials.takeHangUp) }
+        if options.isFollowing { Termination.begin(onHangUp: CommandCredentials.ignoreHangUp) }
         registry = try options.nodes.connect(isFollowing: options.isFollowing, seconds: 300)
         server.deadline = registry.deadline
         _ = try server.credentials()
@@ -144,8 +144,8 @@ struct Mirror {
         for app in options.force ? [] : apps.filter(rules.selects).sorted() {
             let rows = try registry.listing(API.AppName(env: target.env, appid: app).fields).rows
             serving += rows.map(\.instance).filter {
-                $0.isUp && $0.metadata[Imports.sourceKey] == target.source
-                    && target.owns(copyOf: $0.metadata[Imports.urlKey])
+                $0.isUp && $0.metadata[ImporterConventions.sourceKey] == target.source
+                    && target.owns(copyOf: $0.metadata[ImporterConventions.urlKey])
             }.map(\.title)
         }
         if serving.isEmpty {

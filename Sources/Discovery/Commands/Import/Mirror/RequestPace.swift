@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// Spaces the requests of all threads to a source that limits their rate. The source's own clients

@@ -1,7 +1,7 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// How a mirror proves itself to its source, and the source to the mirror.

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 internal import Synchronization
 
@@ -10,7 +10,7 @@ struct ImportedInstances: Sendable {
 
     let registry: RegistryConnection
     let env: String
-    /// The value of `Imports.sourceKey`.
+    /// The value of `ImporterConventions.sourceKey`.
     let source: String
     /// Only a mirror has one.
     var url: SourceURL?
@@ -102,8 +102,11 @@ struct ImportedInstances: Sendable {
             route = .register
             // With leases, a dead importer would put all other apps under self-preservation.
             let entries =
-                [(Declarations.leaseKey, Declarations.permanent), (Imports.sourceKey, source)]
-                + (url.map { [(Imports.urlKey, $0.text)] } ?? [])
+                [
+                    (Declarations.leaseKey, Declarations.permanent),
+                    (ImporterConventions.sourceKey, source),
+                ]
+                + (url.map { [(ImporterConventions.urlKey, $0.text)] } ?? [])
                 + instance.metadata.sorted(by: <).map { ($0.key, $0.value) }
             let metadata = JSONMap(entries).tree
             fields += [("status", "\(instance.status.rawValue)"), ("metadata", metadata.json)]
@@ -124,11 +127,13 @@ struct ImportedInstances: Sendable {
 extension WantedInstance {
     /// Without the entries that every write of an importer adds.
     init(_ held: API.ImportedInstance) {
-        let added = [Declarations.leaseKey, Imports.sourceKey, Imports.urlKey]
+        let added = [
+            Declarations.leaseKey, ImporterConventions.sourceKey, ImporterConventions.urlKey,
+        ]
         let own = held.metadata.entries.filter { !added.contains($0.name) }
         self.init(
             status: held.status == 1 ? .up : .waiting, addresses: held.addrs,
             metadata: Dictionary(own.map { ($0.name, $0.value) }) { $1 }, version: held.version,
-            sourceURL: held.metadata[Imports.urlKey])
+            sourceURL: held.metadata[ImporterConventions.urlKey])
     }
 }

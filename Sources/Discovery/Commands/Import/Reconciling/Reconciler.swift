@@ -45,7 +45,7 @@ struct Reconciler<Claim: InstanceClaim> {
     /// What a mirror of another URL has written under the same name. Such a copy is left alone,
     /// unless this source lists it too: then both URLs lead to one registry.
     private(set) var foreign: [ImportKey: WantedInstance] = [:]
-    /// The digest of `registered` and `foreign`; see `Imports.digest`.
+    /// The digest of `registered` and `foreign`; see `ImporterConventions.digest`.
     private(set) var digest: UInt64 = 0
     /// False in a round whose node gives no lists. `registered` is then what was last known.
     private(set) var knowsRegistry = false

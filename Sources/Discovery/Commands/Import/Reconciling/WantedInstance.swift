@@ -20,7 +20,7 @@ struct WantedInstance: Equatable {
     var metadata: [String: String]
     var version = ""
     var region = ""
-    /// For a registered copy: the value of `Imports.urlKey`.
+    /// For a registered copy: the value of `ImporterConventions.urlKey`.
     var sourceURL: String?
 
     /// This instance with the status of `newer`. It is not up if its first address is gone.
@@ -32,7 +32,7 @@ struct WantedInstance: Equatable {
     }
 
     func digest(as key: ImportKey) -> UInt64 {
-        Imports.digest(
+        ImporterConventions.digest(
             ([key.app, key.zone, key.hostname] + addresses).map { Array($0.utf8) }, status)
     }
 }

@@ -1,6 +1,6 @@
 internal import DiscoveryCommandLine
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Dispatch
 
 /// `discovery forward`: the agent between the programs of a machine and the nodes.
@@ -64,7 +64,7 @@ struct ForwardCommand: ClientCommand {
         let handles = LoopGroup.makeHandles(count: 1)
         let folder = folder(for: place, addresses)
         Termination.begin(
-            onHangUp: CommandCredentials.takeHangUp, beforeEnd: { Self.halt(handles[0], folder) })
+            onHangUp: CommandCredentials.ignoreHangUp, beforeEnd: { Self.halt(handles[0], folder) })
         do throws(LoopError) {
             let group = try LoopGroup.start(handles, configuration) {
                 [memory = configuration.memory] in

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// All headers are passed on but those that are named here. So a header that a node or a client
 /// learns to read needs no change.

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// One file of `forward --state`: a line with a checksum, a line of JSON, and a body.

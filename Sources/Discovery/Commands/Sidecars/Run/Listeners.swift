@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import FoundationEssentials
 import Glibc
 
@@ -13,7 +13,7 @@ struct Listeners {
     ]
 
     /// False whenever that cannot be told, as for an address of another machine.
-    mutating func isStrangers(_ host: String, port: UInt16) -> Bool {
+    mutating func isOfOtherProgram(_ host: String, port: UInt16) -> Bool {
         guard let address = IPAddress(host) else { return false }
         let sockets = Self.sockets(at: address, port: port)
         if sockets.isEmpty || !sockets.isDisjoint(with: own) { return false }

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Whether the program of `discovery run` has closed its port, by the probes so far.
 struct PortWatch {
@@ -9,7 +9,7 @@ struct PortWatch {
     private var refusals = 0
     /// Probes before the first registration.
     private var earlyCount = 0
-    private var hasSeenStranger = false
+    private var hasSeenOtherProgram = false
 
     /// One refusal may fall between the listeners of a program that reloads.
     var isClosed: Bool { refusals >= 2 }
@@ -18,7 +18,7 @@ struct PortWatch {
     /// port, and after a hundred probes for a closed one.
     mutating func causeOfDelay(_ state: ProgramPort.State) -> String? {
         if case .foreign = state {
-            return exchange(&hasSeenStranger, with: true)
+            return exchange(&hasSeenOtherProgram, with: true)
                 ? nil : "is another program's; for a proxy or a daemon, give --shared-port"
         }
         earlyCount += 1

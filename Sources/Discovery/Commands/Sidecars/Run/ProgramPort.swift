@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// Tries connections. Connecting has a time limit, but resolving a name has none.

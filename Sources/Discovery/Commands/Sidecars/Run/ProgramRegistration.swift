@@ -1,6 +1,6 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// What the `Registrar`'s thread knows of the program's registration, with the requests.

@@ -1,6 +1,6 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization
@@ -147,7 +147,7 @@ final class Registrar: Sendable {
         let state = ProgramPort.state(
             of: place, withinMilliseconds: Registrar.probeMilliseconds * 2)
         guard case .open(let address) = state, !isPortShared else { return state }
-        return registration.listeners.isStrangers(address, port: place.port) ? .foreign : state
+        return registration.listeners.isOfOtherProgram(address, port: place.port) ? .foreign : state
     }
 
     /// Keeps the instance waiting while its port is closed.

@@ -1,5 +1,5 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// `discovery run … -- PROGRAM ARGS`: registers a program that knows nothing of the registry.

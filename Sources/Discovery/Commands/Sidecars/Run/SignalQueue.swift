@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 import Glibc
 
 /// Takes the signals of this process one by one, on the thread that calls `next`. Create it before

@@ -1,5 +1,5 @@
 internal import DiscoveryClientRules
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// Follows the instances of some apps by polls, which nodes hold until something changes.

@@ -1,5 +1,5 @@
+internal import DiscoveryPlatform
 internal import DiscoveryProtocolKit
-internal import DiscoveryShared
 internal import DiscoveryWire
 
 /// The text of `discovery watch --template`.

@@ -1,5 +1,5 @@
 internal import DiscoveryCommandLine
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 import Glibc
 
@@ -108,7 +108,7 @@ struct WatchCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let file = try RenderedFile(self, zone ?? Environment["ZONE"]).map(FileRenderer.init)
-        Termination.begin(onHangUp: file?.reload ?? CommandCredentials.takeHangUp)
+        Termination.begin(onHangUp: file?.reload ?? CommandCredentials.ignoreHangUp)
         let registry = try RegistryConnection(try nodes.addresses, isSidecar: true)
         // A template names its apps as they were given.
         let (env, appIDs) =

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import Synchronization
 
 /// The token and the certificates with which a command calls the nodes. Their files are read again
@@ -48,7 +48,7 @@ final class CommandCredentials: Sendable {
 
     /// Ignores SIGHUP. Tools that rotate certificates send it to ask for a reload, and it must not
     /// end the command. `present` notices the new files by itself.
-    static let takeHangUp: @Sendable () -> Void = {}
+    static let ignoreHangUp: @Sendable () -> Void = {}
 
     private static func look(_ state: inout State) {
         state.nextLook = Clocks.monotonic + lookNanoseconds

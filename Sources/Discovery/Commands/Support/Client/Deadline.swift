@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// When a command gives up, however many nodes it has asked for how many things.

@@ -1,5 +1,5 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// A node's response to a request of the native API.

@@ -1,5 +1,5 @@
 internal import DiscoveryClientRules
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 import Glibc
 

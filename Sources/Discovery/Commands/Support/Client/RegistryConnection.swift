@@ -1,7 +1,7 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 internal import Dispatch
 internal import Synchronization

@@ -1,4 +1,4 @@
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The text of an ACL file, for the command `token`. An edit leaves the rest of the text as it is.
 /// The parser judges each edit, so that no comment or string can mislead it.

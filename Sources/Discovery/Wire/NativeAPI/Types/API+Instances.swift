@@ -125,7 +125,7 @@ extension API {
 
     /// The data of `imported`.
     package struct Imported: JSONRecord {
-        /// Hexadecimal; see `Imports.digest`.
+        /// Hexadecimal; see `ImporterConventions.digest`.
         package var digest = ""
         package var instances: [ImportedInstance] = []
         /// Whether the source has instances in apps that the caller may not write. Nil with

@@ -184,7 +184,7 @@ package struct ExchangeReader {
         _ message: ProtobufReader, _ bytes: Span<UInt8>
     ) throws(Rejection) -> ChangesReply {
         var (message, reply) = (message, ChangesReply())
-        reply.past = try past(message, bytes) ?? Past()
+        reply.past = try past(message, bytes) ?? RemovalHistory()
         while let (field, value) = try message.next(Schema.ChangesResponse.self, bytes) {
             switch field {
             case .wanted: reply.wanted += try value.packedVarints(UInt32.self, bytes)
@@ -202,9 +202,11 @@ package struct ExchangeReader {
         return reply
     }
 
-    private func past(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection) -> Past? {
-        var (message, past, isGiven) = (message, Past(hasHistory: true), false)
-        while let (field, value) = try message.next(Schema.Past.self, bytes) {
+    private func past(_ message: ProtobufReader, _ bytes: Span<UInt8>) throws(Rejection)
+        -> RemovalHistory?
+    {
+        var (message, past, isGiven) = (message, RemovalHistory(hasHistory: true), false)
+        while let (field, value) = try message.next(Schema.RemovalHistory.self, bytes) {
             switch field {
             case .forgottenUntil: (past.forgottenUntil, isGiven) = (try value.version(), true)
             case .lacksHistory: past.hasHistory = try !value.flag()

@@ -110,10 +110,10 @@ package enum ExchangeWriter {
         }
     }
 
-    private static func append(_ past: Past, to out: inout [UInt8]) {
-        out.append(Schema.Past.forgottenUntil, fixed64: past.forgottenUntil)
-        if !past.hasHistory { out.append(Schema.Past.lacksHistory, flag: true) }
-        if past.hasLostStore { out.append(Schema.Past.hasLostStore, flag: true) }
+    private static func append(_ past: RemovalHistory, to out: inout [UInt8]) {
+        out.append(Schema.RemovalHistory.forgottenUntil, fixed64: past.forgottenUntil)
+        if !past.hasHistory { out.append(Schema.RemovalHistory.lacksHistory, flag: true) }
+        if past.hasLostStore { out.append(Schema.RemovalHistory.hasLostStore, flag: true) }
     }
 
     private static func append(_ reply: ChangesReply, to out: inout [UInt8]) {

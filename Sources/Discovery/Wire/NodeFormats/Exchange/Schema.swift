@@ -80,12 +80,12 @@ package enum Schema {
         case unsteady = 7
         case isStuttering = 8
         case backlogZones = 9
-        // 10, 12 and 15 are in `Past`. 11 and 14 described an unconfirmed store. Nodes of 2.0 send
-        // a flag with the number 13, which is skipped.
+        // 10, 12 and 15 are in `RemovalHistory`. 11 and 14 described an unconfirmed store. Nodes of
+        // 2.0 send a flag with the number 13, which is skipped.
     }
 
     /// `ChangesResponse` and `Differences` have these among their other fields.
-    enum Past: UInt8, ProtobufField {
+    enum RemovalHistory: UInt8, ProtobufField {
         case forgottenUntil = 10
         case lacksHistory = 12
         case hasLostStore = 15

@@ -1,7 +1,7 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// A call goes from one address to the next, until a node takes it or the agent gives it up.

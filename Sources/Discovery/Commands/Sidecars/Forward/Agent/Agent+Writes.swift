@@ -1,7 +1,7 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// A write is delivered once. Repeating it later would undo what an operator has done since.
@@ -168,7 +168,7 @@ extension Agent {
         (due.isUnderWay, due.isAlive, due.retryAt) = (false, false, step.now + Self.retryPause)
         writes[due.id] = due
         // The line about the outage names a proxy's response.
-        guard let refusal, refusal.source != .stranger || nodes.upSince != nil else { return }
+        guard let refusal, refusal.source != .notOurNode || nodes.upSince != nil else { return }
         complain(of: due, refusal.summary, in: &step)
     }
 

@@ -1,7 +1,7 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// The decisions of `discovery forward`. Like Core, it has no clock, socket or file.
@@ -101,7 +101,7 @@ struct Agent {
         switch response.source {
         case .node: noteResponse(response, of: call.node, in: &step)
         case .probablyNode: nodes.isSuspected = true
-        case .stranger: nodes.noteFailure(of: call.node)
+        case .notOurNode: nodes.noteFailure(of: call.node)
         }
         if response.isUnable || !response.isFinal {
             nodes.failover.moveOn(from: call.node)
@@ -133,7 +133,7 @@ struct Agent {
 
     /// A denial, and a heartbeat's 404, are final even from a proxy: the client has to act on them.
     private func isFinal(_ response: AgentResponse, to id: Int, _ call: Call) -> Bool {
-        if response.source != .stranger { return !response.isUnable }
+        if response.source != .notOurNode { return !response.isUnable }
         if response.statement != nil { return false }
         switch call.purpose {
         case .client(.heartbeat): return response.isDenied || response.isNotFound

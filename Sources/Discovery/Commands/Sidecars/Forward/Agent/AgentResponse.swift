@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// A response as it goes to a client.
@@ -11,7 +11,7 @@ struct AgentResponse: Sendable {
         /// Another success, or an error from an address that had a bilibili node at the last probe.
         case probablyNode
         /// A proxy, a node that waits with an old store, or a node of another cluster.
-        case stranger
+        case notOurNode
     }
 
     static let json = "application/json; charset=utf-8"
@@ -25,7 +25,7 @@ struct AgentResponse: Sendable {
     var statement: NodeStatement?
     /// The outcome in the native API.
     var code: ResultCode?
-    var source = Source.stranger
+    var source = Source.notOurNode
 
     /// Empty if the gzip is broken.
     var plainBytes: [UInt8] {

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The time of one input of the `Agent`, and what has to be done because of it.
 struct AgentStep {

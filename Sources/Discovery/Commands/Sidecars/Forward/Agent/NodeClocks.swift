@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// The time at each address, as its statements show it. The one that is furthest ahead counts, so
 /// that neither a slow response nor a wrong clock behind a load balancer makes a node refuse

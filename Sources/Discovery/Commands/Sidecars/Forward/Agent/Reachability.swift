@@ -1,6 +1,6 @@
 internal import DiscoveryClientRules
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// The cluster that a write is meant for, or that the agent calls.
@@ -90,14 +90,14 @@ struct Reachability {
         let isGiven = learnt.given.contains(node)
         if let statement = response.statement {
             return !statement.isWaiting && (isGiven || learnt.choice.admits(statement.cluster))
-                ? .node : .stranger
+                ? .node : .notOurNode
         }
         if isGiven, response.code != nil { return .node }
         // In an outage, the probes have just shown that a success is a proxy's own page.
         let isLikely =
             request.route == nil && response.isSuccess
             ? isGiven && !isOutage : bilibiliNodes.contains(node) && !response.isUnable
-        return isLikely ? .probablyNode : .stranger
+        return isLikely ? .probablyNode : .notOurNode
     }
 
     // MARK: Rounds

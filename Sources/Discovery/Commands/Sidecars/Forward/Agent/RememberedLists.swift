@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 struct RememberedList: Sendable {
@@ -57,7 +57,7 @@ struct RememberedLists {
     private var byteCount = 0
     private var dueKeys: [ListKey] = []
     private var refreshCount = 0
-    var hashSpoiler = HashSpoiler()
+    var hashSpoiler = EurekaFullReload()
     var changes: [ListKey: Change] = [:]
 
     subscript(key: ListKey) -> RememberedList? {
@@ -114,7 +114,7 @@ struct RememberedLists {
         guard let statement = response.statement, !response.isDenied else {
             // After a bilibili node's list, the remembered one would take the machine back.
             let isOutdated = response.isDenied || hasLists && response.source == .node
-            guard isOutdated, response.source != .stranger else { return }
+            guard isOutdated, response.source != .notOurNode else { return }
             return (kind.keys + kind.keys.map(\.forEverybody)).forEach { remove($0) }
         }
         guard hasLists || response.code == .unchanged else { return }

@@ -1,5 +1,5 @@
 internal import DiscoveryCore
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// What a write is about, and how it stands to the other writes.
 struct ServiceWrite {

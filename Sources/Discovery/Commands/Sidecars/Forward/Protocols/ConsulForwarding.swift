@@ -1,7 +1,7 @@
 internal import DiscoveryConsul
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 
 /// Consul's API. Its services have no lease, and many clients never register again.
 struct ConsulForwarding: ForwardedProtocol {

@@ -1,6 +1,6 @@
 internal import DiscoveryCore
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// A request of `poll` or `polls`. The Go SDK puts its apps into one poll, in changing order, so

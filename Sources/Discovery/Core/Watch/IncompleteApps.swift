@@ -1,6 +1,6 @@
 /// The apps of which a refilling node knows that it lacks instances. The node keeps no track of
 /// which instances have returned.
-struct ShortApps {
+struct IncompleteApps {
     /// Clients choose the names.
     private static let namesMax = 100_000
     private static let examplesMax = 5

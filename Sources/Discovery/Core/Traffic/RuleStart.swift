@@ -3,7 +3,7 @@
 /// Peers send ages, but the age of a stored record comes from the wall clock, which may be wrong at
 /// a start. Such an estimate has another digest. So anti-entropy fetches the record from a peer
 /// that has kept running. An estimate that is passed on stays one.
-struct Beginning {
+struct RuleStart {
     let instant: Instant
     var isEstimate = false
 
@@ -22,9 +22,9 @@ struct Beginning {
     }
 
     /// What a second arrival of the record makes of this beginning; nil if it tells nothing new.
-    func settled(by other: Beginning) -> Beginning? {
+    func settled(by other: RuleStart) -> RuleStart? {
         guard isEstimate, !other.isEstimate else { return nil }
         let isNear = (other.instant - instant).magnitude < Self.tolerance
-        return isNear ? Beginning(instant: instant) : other
+        return isNear ? RuleStart(instant: instant) : other
     }
 }

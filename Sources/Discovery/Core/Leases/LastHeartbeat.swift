@@ -1,5 +1,5 @@
 /// What a node learns of a provider's last call. A write by anybody else is no such call.
-struct LastCall {
+struct LastHeartbeat {
     enum Source {
         /// The provider has registered or sent a heartbeat at this node.
         case provider

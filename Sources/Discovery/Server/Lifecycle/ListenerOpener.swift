@@ -3,7 +3,7 @@ internal import Dispatch
 internal import Synchronization
 
 /// Opens the node's listeners as soon as the node asks for that, unless it is stopped before.
-final class Opening: Sendable {
+final class ListenerOpener: Sendable {
     /// See the cases of `Effect` with these names.
     enum Cause { case waiting, joined }
 
@@ -32,7 +32,7 @@ final class Opening: Sendable {
         let (cause, isFirst) = state.withLock { $0 }
         guard let cause, let action = action.function else { return }
         if action(cause, isFirst) { return state.withLock { $0 = (nil, false) } }
-        queue.asyncAfter(deadline: .now() + Opening.pause) { [self] in attempt() }
+        queue.asyncAfter(deadline: .now() + ListenerOpener.pause) { [self] in attempt() }
     }
 
     /// No listener is opened after this returns.

@@ -1,5 +1,5 @@
 /// What a node withholds after its start, why, and for how long.
-package struct Withholding: Equatable, Sendable {
+package struct WithheldLists: Equatable, Sendable {
     package enum Cause: Sendable {
         case protection
         case refusedBySeeds

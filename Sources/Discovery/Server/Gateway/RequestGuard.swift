@@ -1,9 +1,9 @@
 internal import DiscoveryHTTP
-internal import DiscoveryShared
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 
 /// What a request must pass before it is decoded: the rate limit, and the guard against web pages.
-final class Screening {
+final class RequestGuard {
     /// Strong, as in `LoopDriver`.
     private let loop: EventLoop
     private let rates: RateLimiter

@@ -1,5 +1,5 @@
 /// What a node tells its peers of the removals before now, by which they judge an old store.
-package struct Past: Equatable, Sendable {
+package struct RemovalHistory: Equatable, Sendable {
     /// See `Removals.forgottenUntil`.
     package var forgottenUntil: RecordVersion
     /// Whether the node knows what its cluster has removed and forgotten; see `Node.hasHistory`.

@@ -4,7 +4,7 @@ internal import DiscoveryCore
 ///
 /// A delta has only the changes of three minutes. A client notices a gap by the delta's hash, but
 /// that counts only statuses, so a replaced instance would go unnoticed.
-struct HashSpoiler {
+struct EurekaFullReload {
     /// A client with the usual interval first gets a true delta. If the first delta after a failure
     /// has a wrong hash, py-eureka-client waits for a lock that it holds itself, for good.
     private static let delay = 35 * TimeSpan.second

@@ -2,7 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 
 /// The further operations of a request that takes several. All were authorized with the first.
-final class Sequel {
+final class FollowUpOperations {
     private enum Kind {
         /// Indirect, so that the many held queries stay small.
         indirect case writes(ArraySlice<Write>, author: ClientIdentity, Channel)

@@ -1,6 +1,6 @@
 /// The evacuations in force, and which instances they cover. Each node works that out from its own
 /// instances, so an evacuation is one record however many it concerns.
-struct Evacuations {
+struct EvacuationIndex {
     struct Evacuation: Hashable, Comparable {
         /// The key of its rule.
         let key: InstanceKey
@@ -91,10 +91,10 @@ struct Evacuations {
 }
 
 extension Instance {
-    /// `wanted` is the machine's name as `Evacuations.hash(of:)` gives it.
+    /// `wanted` is the machine's name as `EvacuationIndex.hash(of:)` gives it.
     func isOnMachine(_ wanted: UInt64) -> Bool {
         var isFound = false
-        Evacuations.forEachMachine(of: key, content) { if $0 == wanted { isFound = true } }
+        EvacuationIndex.forEachMachine(of: key, content) { if $0 == wanted { isFound = true } }
         return isFound
     }
 }

@@ -60,9 +60,9 @@ extension Node {
         return restoration.hasOwnHistory
     }
 
-    mutating func past(in step: borrowing Step) -> Past {
+    mutating func past(in step: borrowing Step) -> RemovalHistory {
         let hasHistory = hasHistory(at: step.now)
-        var past = Past(forgottenUntil: forgottenUntil(in: step), hasHistory: hasHistory)
+        var past = RemovalHistory(forgottenUntil: forgottenUntil(in: step), hasHistory: hasHistory)
         past.hasLostStore = restoration.isStoreLost
         return past
     }

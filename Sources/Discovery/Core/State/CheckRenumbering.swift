@@ -1,5 +1,5 @@
 /// Which old check each new one continues, when the checks of an instance change.
-struct CheckMapping {
+struct CheckRenumbering {
     /// For each new check, the position of the old one; nil for a check that is new.
     private(set) var sources: [Int?]
 

@@ -1,7 +1,7 @@
 package import DiscoveryCore
 
 /// What nodes and importers agree on.
-package enum Imports {
+package enum ImporterConventions {
     /// The metadata key that names the importer which an instance belongs to.
     package static let sourceKey = Declarations.importerKey
     /// The metadata key by which a mirror's copy names the URL of its source.

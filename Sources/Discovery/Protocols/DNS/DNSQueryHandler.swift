@@ -2,7 +2,7 @@ internal import DiscoveryCore
 internal import DiscoveryProtocolKit
 
 /// One query: looks up its app, then the host names of the instances, and writes the response.
-final class DNSExchange: MessageExchange {
+final class DNSQueryHandler: MessageExchange {
     private enum State {
         case lookingUp(DNSName)
         /// The name exists, and no instance has to do with it.

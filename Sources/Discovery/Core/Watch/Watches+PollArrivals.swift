@@ -21,7 +21,7 @@ extension Watches {
             endsAtRestart: wait.options.contains(.endsAtRestart),
             deadline: now.addingSaturated(hold))
         var lacksInstance = wait.options.contains(.needsInstance)
-        var (refusal, mayGetList): (Withholding?, Bool) = (nil, false)
+        var (refusal, mayGetList): (WithheldLists?, Bool) = (nil, false)
         for index in apps {
             var asked = batch.askedApps[index]
             let target = target(of: asked, batch, registry)
