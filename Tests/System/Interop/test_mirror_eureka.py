@@ -98,7 +98,8 @@ def test_clients_get_the_same_apps_from_both(programs, node):
 
 def test_mirrors_without_a_name_leave_each_others_copies_alone(programs, node):
     sources = [Eureka().show(shop(app=app)) for app in ("ONE", "TWO")]
-    mirrors = [Mirror(programs, "eureka", each.url, node, "--keep-missing", "1s") for each in sources]
+    mirrors = [
+        Mirror(programs, "eureka", each.url, node, "--keep-missing", "1s") for each in sources]
     for mirror, other in zip(mirrors, reversed(sources), strict=True):
         mirror.says(f"leaving the copies of {other.url} alone")
     sources[0].await_reads(4)

@@ -138,13 +138,15 @@ def test_a_node_that_has_no_address_yet_takes_no_endpoint_away(programs, dns, fa
 
 @pytest.mark.parametrize(("agent", "shape", "is_refused"), [
     ("blademaster", "auto", True), ("blademaster", "array", False), ("curl", "auto", False)])
-def test_a_schedule_that_the_go_sdk_would_miss_needs_force(programs, dev_env, agent, shape, is_refused):
+def test_a_schedule_that_the_go_sdk_would_miss_needs_force(
+        programs, dev_env, agent, shape, is_refused):
     nodes = two_zones(programs, f'scheduler.shape = "{shape}"')
     for zone in "ab":
         nodes[0].register("shop", zone, f"http://10.0.0.{ord(zone)}:80", zone)
     eventually(lambda: len(nodes[1].instances("shop")) == 2)
     Client(nodes[1].address).get(
-        "/discovery/polls?env=dev&appid=shop&latest_timestamp=0&hostname=caller", {"User-Agent": agent})
+        "/discovery/polls?env=dev&appid=shop&latest_timestamp=0&hostname=caller",
+        {"User-Agent": agent})
     words = ["schedule", "set", "shop", "--from", "a", "--to", "b=1"]
     first = nodes[0].attempt(*words)
     assert (first.returncode != 0, "scheduler.shape" in first.stderr) == (is_refused, is_refused)

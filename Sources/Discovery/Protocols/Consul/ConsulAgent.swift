@@ -141,9 +141,9 @@ struct ConsulAgent {
     static func stillInTraffic(_ twin: Instance) -> Rejection {
         Rejection(
             "the maintenance applies in one zone, but the zone "
-                + "\(String(decoding: twin.zone, as: UTF8.self)) has a service with the same ID and "
-                + "address, which is not affected: set consul.addresses to \"unique\" if that is the "
-                + "same machine, or else to \"overlapping\"")
+                + "\(String(decoding: twin.zone, as: UTF8.self)) has a service with the same ID "
+                + "and address, which is not affected: set consul.addresses to \"unique\" if that "
+                + "is the same machine, or else to \"overlapping\"")
     }
 
     // MARK: Checks
