@@ -28,7 +28,7 @@ struct Daemon {
     private var configuration: Configuration { loaded.configuration }
 
     /// How long the node may take between the sync at the start and listening.
-    private static let opener = 30 * TimeSpan.second
+    private static let opening = 30 * TimeSpan.second
     /// How long the node goes on serving after the signal. Clients that were answered -503 ask once
     /// more before they go to another node.
     private static let farewell = TimeSpan.second
