@@ -12,7 +12,7 @@ struct InitCommand: ClientCommand {
             the cluster token and the CA. To use your own CA, put ca.crt and ca.key there first. \
             From the source, the command derives a folder for each machine. It calls no machine.
 
-            After any change, run the command again, and then the folder's deploy.sh. No run \
+            After an edit, run the folder's deploy.sh, which runs this command first. No run \
             replaces a secret or an edit. A certificate is renewed in its last 30 days.
 
             EXAMPLE
@@ -37,6 +37,9 @@ struct InitCommand: ClientCommand {
 
     @Flag("Issue new certificates for all nodes.") var renew = false
 
+    @Flag("Make a lost folder anew from copies of each machine's /etc/discovery in FOLDER/ADDRESS.")
+    var rebuild = false
+
     @Option("step", "Step in the change of the cluster token. Deploy each step before the next.")
     var rotateToken: TokenRotation?
 
@@ -51,6 +54,7 @@ struct InitCommand: ClientCommand {
     func carryOut() throws(CommandFailure) {
         var request = ClusterFolder.Request()
         (request.env, request.renewsCertificates, request.rotation) = (env, renew, rotateToken)
+        request.isRebuild = rebuild
         request.zones = zone.map {
             let name = $0.prefix { $0 != "=" }
             let hosts = $0[name.endIndex...].dropFirst().split(separator: ",")
@@ -60,6 +64,7 @@ struct InitCommand: ClientCommand {
             try ClusterFolder.update(folder, by: request)
         }
         try CommandOutput.show(report(on: cluster))
+        for warning in cluster.warnings { CommandOutput.note("warning: \(warning)") }
     }
 
     private func report(on cluster: ClusterFolder) -> [String] {
@@ -75,9 +80,6 @@ struct InitCommand: ClientCommand {
             changed.append(host)
         }
         if lines.isEmpty { lines.append("nothing has changed") }
-        lines += cluster.formerHosts.map {
-            "\($0) is no longer a node: stop its service, and delete \(root)\($0)"
-        }
         if changed.isEmpty { return lines }
         lines += [
             "these machines need a copy: \(changed.joined(separator: " "))",

@@ -39,7 +39,6 @@ package enum Server {
         }
         // Also while rights are off: an operator checks the file before turning them on.
         var warnings = try checkACLs(loaded.configuration)
-        _ = try loaded.configuration.admission.readTokens()
         try loaded.configuration.checkListeners(in: file)
         warnings += try checkCertificate(loaded.configuration)
         warnings += FilePermissions.warnings(about: loaded.configuration)
@@ -69,10 +68,11 @@ package enum Server {
         -> [String]
     {
         let path = configuration.auth.file
+        let clusterTokens = try configuration.admission.readTokens()
         if path.isEmpty { return [] }
-        let patterns = try Principals(try ConfigurationFile(path: path)).all.flatMap {
-            $0.readable ?? $0.write
-        }
+        let principals = try Principals(try ConfigurationFile(path: path))
+        try principals.requireUnknown(clusterTokens: clusterTokens)
+        let patterns = principals.all.flatMap { $0.readable ?? $0.write }
         return Set(patterns.map { String(decoding: $0.env, as: UTF8.self) }).sorted()
             .compactMap { Message.caseWarning(of: $0, known: configuration.identity.env, in: path) }
     }

@@ -159,6 +159,15 @@ final class Principals: Sendable {
     /// The principal that has the token.
     func owner(of token: [UInt8]) -> Principal? { byToken[TokenDigest(of: token)] }
 
+    /// Throws if a principal has one of these tokens, with which it could do all that a node can.
+    func requireUnknown(clusterTokens: [String]) throws(ConfigurationProblems) {
+        guard let known = clusterTokens.lazy.compactMap({ self.owner(of: Array($0.utf8)) }).first
+        else { return }
+        throw ConfigurationProblems(
+            "the cluster token is also a token of [\(known.name)] in the ACL file: give the nodes "
+                + "a token of their own, and unset DISCOVERY_TOKEN if it holds a client's token")
+    }
+
     /// When the next principal loses its rights; nil: none does.
     func nextEnd(after now: Int) -> CalendarDay? {
         all.compactMap(\.expires).filter { $0.start > now }.min { $0.start < $1.start }

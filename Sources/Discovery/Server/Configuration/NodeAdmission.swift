@@ -38,10 +38,7 @@ struct NodeAdmission: Sendable, Equatable {
     /// An error never quotes the file.
     func readTokens() throws(ConfigurationProblems) -> [String] {
         if tokenFile.isEmpty { return token.isEmpty ? [] : [token] }
-        let lines = try ConfigurationFile.text(path: tokenFile)
-            .split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
-            .filter { $0.first?.hasPrefix("#") == false }
-        let tokens = lines.map { $0.joined(separator: " ") }
+        let tokens = Self.tokens(in: try ConfigurationFile.text(path: tokenFile))
         if (1...Self.tokensMax).contains(tokens.count), tokens.allSatisfy(Self.isSound) {
             return tokens
         }
@@ -49,6 +46,12 @@ struct NodeAdmission: Sendable, Equatable {
             "it must have 1 to \(Self.tokensMax) lines, each with a cluster token of "
             + "\(Self.tokenBytesAdvised) to \(Self.tokenBytesMax) visible ASCII characters"
         throw ConfigurationProblems(all: [.unreadable(path: tokenFile, reason: reason)])
+    }
+
+    /// The lines that are neither empty nor comments.
+    static func tokens(in text: String) -> [String] {
+        text.split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
+            .filter { $0.first?.hasPrefix("#") == false }.map { $0.joined(separator: " ") }
     }
 
     private static func isSound(_ token: String) -> Bool {

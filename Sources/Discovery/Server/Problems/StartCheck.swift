@@ -68,9 +68,10 @@ struct StartCheck: WatchedSource {
             let added = Set(named).subtracting(original ?? [])
             if added.contains(where: Self.isDenied) { return nil }
             reading = (Self.tokens, configuration.admission.paths)
-            _ = try configuration.admission.readTokens()
+            let tokens = try configuration.admission.readTokens()
             reading = (Self.acls, configuration.auth.paths)
-            _ = try Rights.read(configuration.auth)
+            try Rights.read(configuration.auth).value.principals?.requireUnknown(
+                clusterTokens: tokens)
             reading = (Self.certificates, configuration.tls.paths)
             _ = try NodeTLS.read(configuration.tls, atStart: true)
             return nil

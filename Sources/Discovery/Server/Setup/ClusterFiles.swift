@@ -7,10 +7,20 @@ struct ClusterFiles {
     /// Not empty.
     let nodes: [ClusterSource.Node]
 
+    /// Where the Debian package keeps the store.
+    static let stateFolder = "/var/lib/discovery"
+
+    static let acls = """
+        # Callers without a token, which may only send heartbeats and find the nodes.
+        [others]
+        read = []
+
+        """
+
     static func source(env: String) -> String {
         """
         # The configuration of all nodes, which takes every key of a node's file. After an edit, run
-        # `discovery init` for this folder, and then deploy.sh.
+        # deploy.sh.
         # An address without a host gets each node's own. {config} is the node's folder.
 
         [zones]
@@ -31,6 +41,7 @@ struct ClusterFiles {
         ca = "{config}/ca.crt"
         peers = true
         only = true
+        # names = ["registry.example.com"]    # further names in every certificate
 
         [admin]
         listen = ":7172"
@@ -81,6 +92,7 @@ struct ClusterFiles {
             """
               - job_name: \($0)
                 metrics_path: \($1)
+                honor_labels: true
                 scheme: \(ports.first?.isSecure == true ? "https" : "http")
                 tls_config: { ca_file: ca.crt }
                 authorization: { credentials_file: prometheus.token }
@@ -94,13 +106,21 @@ struct ClusterFiles {
 
     var deployScript: String {
         #"""
-        # Usage: sh deploy.sh [MACHINE...]
-        # Installs each machine's folder over SSH, one machine at a time.
+        # Usage: sh deploy.sh [--force] [MACHINE...]
+        # Runs discovery init, and installs each machine's folder over SSH, one machine at a time.
         cd "$(dirname "$0")" || exit
+        if [ -z "$DISCOVERY_IS_DERIVED" ]; then
+            discovery init . >/dev/null || exit
+            # That run may have written this script anew, with other machines.
+            DISCOVERY_IS_DERIVED=1 exec sh deploy.sh "$@"
+        fi
+        force=
+        [ "$1" != --force ] || { force=$1; shift; }
         [ $# -gt 0 ] || set -- \#(nodes.map(\.host).joined(separator: " "))
         for machine; do
             tar -C "./$machine" --exclude state -c . | ssh -- "$machine" 'folder=$(mktemp -d) &&
-                trap "rm -r $folder" EXIT && tar -C $folder -x && sudo sh $folder/install.sh'
+                trap "rm -r $folder" EXIT && tar -C $folder -x &&
+                sudo sh $folder/install.sh '"$force"
             case $? in
             0) echo "$machine: installed" ;;
             # A dead machine must not keep a revocation from the others.
@@ -114,17 +134,34 @@ struct ClusterFiles {
     }
 
     static let installScript = #"""
-        # Usage: sudo sh install.sh
+        # Usage: sudo sh install.sh [--force]
         # Installs this folder for the Debian package, and puts it into effect.
         set -eu
         cd "$(dirname "$0")"
         discovery check-config discovery.toml >/dev/null
         to=/etc/discovery
+        refuse() {
+            echo "$@" "To replace this machine's files all the same, give --force." >&2
+            exit 1
+        }
+        certificates() { tr -d ' \r\n' <"$1" | grep -o 'BEGINCERTIFICATE-----[^-]*'; }
+        if [ "${1:-}" = --force ]; then
+            :
+        elif [ -s $to/history ]; then
+            grep -qxF "$(tail -n 1 $to/history)" history || refuse \
+                "This folder lacks a change that the machine has: deploy from the newest copy." \
+                "If the folder is lost, see discovery init --rebuild."
+        elif [ -e $to/node.crt ] && [ -e $to/ca.crt ]; then
+            certificates $to/ca.crt | grep -qxF "$(certificates ca.crt)" || refuse \
+                "This machine belongs to a cluster with another CA: deploy from its folder."
+        fi
         # A node reads its files at any time, so each file is replaced at once.
         put() { install -g "$1" -m "$2" "$3" "$to/.new" && mv "$to/.new" "$to/$4"; }
+        # The history comes first, so that an interruption lets no older copy in.
+        put root 600 history history
         for name in ca.crt node.crt auth.toml; do put root 644 $name $name; done
         for name in node.key cluster.token; do put discovery-tls 640 $name $name; done
-        installed() { sed 's|"{config}/state|"/var/lib/discovery|' discovery.toml; }
+        installed() { sed 's|"{config}/state|"\#(stateFolder)|' discovery.toml; }
         settings() { grep -v -e '^#' -e '^nodes =' -e '^zones\.'; }
         # A reload is enough for new seeds. The mark outlasts an interruption.
         [ "$(installed | settings)" = "$(settings <$to/discovery.toml)" ] || touch $to/.restart

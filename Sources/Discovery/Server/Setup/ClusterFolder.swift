@@ -11,13 +11,14 @@ package struct ClusterFolder {
         package var zones: [(name: String, hosts: [String])] = []
         package var renewsCertificates = false
         package var rotation: TokenRotation?
+        /// Whether the folder has only copies of the machines' files.
+        package var isRebuild = false
 
         package init() {}
     }
 
     package private(set) var hosts: [String] = []
-    /// Machines that have a folder, but are no longer nodes.
-    package private(set) var formerHosts: [String] = []
+    package private(set) var warnings: [String] = []
     private var draft: FolderDraft
 
     /// The paths within the folder.
@@ -37,16 +38,51 @@ package struct ClusterFolder {
 
     private init(_ path: String, _ request: Request) throws(ConfigurationProblems) {
         draft = FolderDraft(path)
-        let nodes = try configure(request)
+        if request.isRebuild {
+            warnings = try draft.rebuild().map { "the operator's lost token \($0) is revoked" }
+        }
+        let (nodes, names) = try configure(request)
         let env = nodes[0].configuration.identity.env
         hosts = nodes.map(\.host)
         try requireSources()
         let authority = try authority()
+        let formerTokens = try draft.text(of: "cluster.token")
         let tokens = try clusterTokens(request.rotation)
+        _ = try draft.keep("auth.toml", for: .everybody) { ClusterFiles.acls }
         let apps = ["\(env)/*", "\(AppKey.loadTestPrefix)*/*"]
         let operatorToken = try token(of: "operator", write: apps, isOperator: true)
         _ = try token(of: "prometheus", write: [], isOperator: false)
         let acls = try acls()
+        try acls.principals.requireUnknown(clusterTokens: NodeAdmission.tokens(in: tokens))
+        try deriveOwnFiles(for: nodes, operatorToken: operatorToken)
+        var state = [acls.text] + nodes.map(\.text)
+        for host in hosts {
+            let further = names.filter { $0 != host }
+            state.append(try certify([host] + further, by: authority, request))
+        }
+        // The history comes before the copies, so that a kill leaves none that looks edited.
+        var history = FolderHistory(try draft.text(of: FolderHistory.name))
+        history.note(state, copied: [authority.certificates, tokens])
+        try draft.put(FolderHistory.name, history.text, for: .owner)
+        for node in nodes {
+            let host = node.host
+            try draft.put("\(host)/\(FolderHistory.name)", history.text, for: .owner)
+            try draft.copy("\(host)/ca.crt", authority.certificates, isOldCopy: history.hasCopied)
+            try draft.copy("\(host)/cluster.token", tokens, for: .owner) {
+                $0 == formerTokens || history.hasCopied($0)
+            }
+            try draft.derive("\(host)/auth.toml", acls.text)
+            try draft.derive("\(host)/install.sh", ClusterFiles.installScript)
+            try draft.derive("\(host)/discovery.toml", node.text)
+        }
+        var seen: Set<String> = []
+        warnings = (warnings + leftovers(beside: nodes)).filter { seen.insert($0).inserted }
+    }
+
+    /// The files for the workstation, for clients and for Prometheus.
+    private mutating func deriveOwnFiles(for nodes: [ClusterSource.Node], operatorToken: String)
+        throws(ConfigurationProblems)
+    {
         let files = ClusterFiles(folder: draft.path, nodes: nodes)
         try draft.derive("operator.env", files.operatorVariables(operatorToken), for: .owner)
         for zone in Set(nodes.map(\.zone)).sorted() {
@@ -54,30 +90,47 @@ package struct ClusterFolder {
         }
         try draft.derive("prometheus.yml", files.prometheusJobs)
         try draft.derive("deploy.sh", files.deployScript)
-        for node in nodes {
-            let host = node.host
-            if written.contains(host) { throw ConfigurationProblems("\(host) is a file's name") }
-            let key = try draft.keep("\(host)/node.key", for: .owner, orMake: Authority.newKey)
-            let present = request.renewsCertificates ? nil : try draft.text(of: "\(host)/node.crt")
-            try draft.put(
-                "\(host)/node.crt", try authority.certificate(for: host, key: key, present: present)
-            )
-            try draft.put("\(host)/ca.crt", authority.certificates)
-            try draft.put("\(host)/cluster.token", tokens, for: .owner)
-            try draft.derive("\(host)/auth.toml", acls.text)
-            try draft.derive("\(host)/install.sh", ClusterFiles.installScript)
-            try draft.derive("\(host)/discovery.toml", node.text)
-        }
-        formerHosts = otherFolders()
     }
 
-    /// Returns at least one node.
+    /// `names`: the node's host comes first.
+    private mutating func certify(_ names: [String], by authority: Authority, _ request: Request)
+        throws(ConfigurationProblems) -> String
+    {
+        let host = names[0]
+        if written.contains(host) || host == FolderHistory.name {
+            throw ConfigurationProblems("\(host) is a file's name")
+        }
+        let key = try draft.keep("\(host)/node.key", for: .owner, orMake: Authority.newKey)
+        let certificate = try authority.certificate(
+            for: names, key: key, present: try draft.text(of: "\(host)/node.crt"),
+            isRenewed: request.renewsCertificates, warnings: &warnings)
+        try draft.put("\(host)/node.crt", certificate)
+        warnings += authority.warnings(about: certificate, of: host)
+        return certificate
+    }
+
+    private func leftovers(beside nodes: [ClusterSource.Node]) -> [String] {
+        let current = nodes.map { "client-\($0.zone).env" }
+        let zones = draft.names.filter {
+            $0.hasPrefix("client-") && $0.hasSuffix(".env") && !current.contains($0)
+        }
+        return draft.machines.filter { !hosts.contains($0) }.map {
+            "\($0) is no longer a node: stop its service, and delete \(draft.path)/\($0)"
+        } + zones.map { "the zone of \($0) has no node any more: delete \(draft.path)/\($0)" }
+    }
+
+    /// Returns at least one node, and the further names of all certificates.
     private mutating func configure(_ request: Request) throws(ConfigurationProblems)
-        -> [ClusterSource.Node]
+        -> (nodes: [ClusterSource.Node], names: [String])
     {
         let (name, path) = ("discovery.toml", "\(draft.path)/discovery.toml")
-        guard let text = try draft.text(of: name) ?? request.env.map(ClusterFiles.source) else {
-            throw ConfigurationProblems("\(draft.path) has no cluster yet: give --env and --zone")
+        let present = try draft.text(of: name)
+        if present?.allSatisfy(\.isWhitespace) == true {
+            throw ConfigurationProblems("\(path) is empty: restore it, or delete it")
+        }
+        guard let text = present ?? request.env.map(ClusterFiles.source) else {
+            let remedy = draft.machines.isEmpty ? "--env and --zone" : "--rebuild"
+            throw ConfigurationProblems("\(draft.path) has no cluster yet: give \(remedy)")
         }
         if let env = request.env { try ClusterSource.check(env, isNameOf: "an env") }
         if Set(request.zones.map(\.name)).count < request.zones.count {
@@ -96,12 +149,12 @@ package struct ClusterFolder {
             throw ConfigurationProblems("\(path) has the env \(env): use another folder")
         }
         try draft.put(name, source.text)
-        return nodes
+        return (nodes, try source.names())
     }
 
     /// A new secret or an empty ACL file would lock the running cluster's nodes and teams out.
     private func requireSources() throws(ConfigurationProblems) {
-        let machines = hosts + otherFolders()
+        let machines = hosts + draft.machines
         for name in ["ca.crt", "cluster.token", "auth.toml"] {
             guard try draft.text(of: name)?.allSatisfy(\.isWhitespace) ?? true,
                 let machine = machines.first(where: { draft.exists("\($0)/\(name)") })
@@ -114,23 +167,19 @@ package struct ClusterFolder {
     /// The key is written first, so a certificate without its key is always the operator's doing.
     private mutating func authority() throws(ConfigurationProblems) -> Authority {
         if let certificates = try draft.text(of: "ca.crt") {
-            // Every machine gets this file.
-            if certificates.contains("PRIVATE KEY") {
-                throw ConfigurationProblems("ca.crt has a private key: move the key to ca.key")
-            }
-            return Authority(certificates: certificates, key: try draft.text(of: "ca.key"))
+            return try Authority(certificates: certificates, key: try draft.text(of: "ca.key"))
         }
         let key = try draft.keep("ca.key", for: .owner, orMake: Authority.newKey)
         let certificate = try Authority.newCertificate(for: key)
         try draft.put("ca.crt", certificate)
-        return Authority(certificates: certificate, key: key)
+        return try Authority(certificates: certificate, key: key)
     }
 
     private mutating func clusterTokens(_ rotation: TokenRotation?) throws(ConfigurationProblems)
         -> String
     {
         let name = "cluster.token"
-        if try draft.text(of: name) != nil {
+        if draft.exists(name) {
             var admission = NodeAdmission()
             admission.tokenFile = "\(draft.path)/\(name)"
             _ = try admission.readTokens()
@@ -151,7 +200,10 @@ package struct ClusterFolder {
         throws(ConfigurationProblems) -> String
     {
         if let text = try draft.text(of: "\(name).token") {
-            return text.filter { !$0.isWhitespace }
+            let token = text.filter { !$0.isWhitespace }
+            if !token.isEmpty { return token }
+            throw ConfigurationProblems(
+                "\(draft.path)/\(name).token is empty: restore it, or delete it to get a new token")
         }
         let acls = try acls()
         let new =
@@ -161,16 +213,5 @@ package struct ClusterFolder {
         try draft.put("auth.toml", try acls.adding(new).text)
         try draft.put("\(name).token", new.token + "\n", for: .owner)
         return new.token
-    }
-
-    private func otherFolders() -> [String] {
-        do {
-            return try Folder(path: draft.path).names(countMax: .max).filter {
-                !hosts.contains($0) && draft.exists("\($0)/node.key")
-            }
-        } catch {
-            // The folder does not exist yet.
-            return []
-        }
     }
 }

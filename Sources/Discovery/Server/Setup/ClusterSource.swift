@@ -15,7 +15,9 @@ struct ClusterSource {
             self.hosts = try hosts.map(Self.host)
         }
 
-        private static func host(_ text: String) throws(ConfigurationProblems) -> String {
+        fileprivate static func host(_ given: String) throws(ConfigurationProblems) -> String {
+            var text = String(given.trimmingPrefix(while: \.isWhitespace))
+            while text.last == "." || text.last == " " { text.removeLast() }
             let bare =
                 text.first == "[" && text.last == "]" ? text.dropFirst().dropLast() : text[...]
             if let address = IPAddress(String(bare)), address.bits != 0, !text.contains("%") {
@@ -27,8 +29,8 @@ struct ClusterSource {
                 labels.last?.allSatisfy(\.isNumber) == false
             else {
                 throw ConfigurationProblems(
-                    "\(SettingValue.quoted(text)) must be a machine's IP address or host name, "
-                        + "without a port")
+                    "\(SettingValue.quoted(given)) must be a machine's IP address or host name"
+                        + (text.contains(":") ? ", without a port" : ""))
             }
             return text.lowercased()
         }
@@ -46,19 +48,32 @@ struct ClusterSource {
     let zones: [Zone]
     private let file: ConfigurationFile
 
-    /// Keys whose address gets the node's host if it has only a port.
-    private static let listeners = ["httpserver.addr", "tls.listen", "admin.listen"]
+    /// The keys that `text(for:in:)` derives from the zones.
+    private static let derivedKeys = ["nodes", "env.zone", "env.host", "cluster.advertise"]
+    /// The one key that only `discovery init` reads.
+    private static let namesKey = "tls.names"
+    /// What `install.sh` puts beside a node's configuration.
+    private static let carried = ["ca.crt", "node.crt", "node.key", "auth.toml", "cluster.token"]
 
     init(path: String, text: String) throws(ConfigurationProblems) {
         self.text = text
         file = try ConfigurationFile(path: path, text: text)
         zones = try file.entries.filter(Self.isZone).map { entry throws(ConfigurationProblems) in
-            guard case .list(let items) = entry.value else {
-                throw ConfigurationProblems("\(path): \(entry.path) must be a list of hosts")
-            }
-            let hosts = items.map { if case .string(let text) = $0 { text } else { "\($0)" } }
-            return try Zone(name: entry.key, hosts: hosts)
+            try Zone(name: entry.key, hosts: try Self.hosts(in: entry))
         }
+    }
+
+    /// The further names of every certificate.
+    func names() throws(ConfigurationProblems) -> [String] {
+        let entry = file.entries.first { $0.path.lowercased() == Self.namesKey }
+        return try entry.map(Self.hosts)?.map(Zone.host) ?? []
+    }
+
+    private static func hosts(in entry: SettingEntry) throws(ConfigurationProblems) -> [String] {
+        guard case .list(let items) = entry.value else {
+            throw ConfigurationProblems("\(entry.origin): \(entry.path) must be a list of hosts")
+        }
+        return items.map { if case .string(let text) = $0 { text } else { "\($0)" } }
     }
 
     /// Such names become parts of file names and of scripts.
@@ -81,11 +96,15 @@ struct ClusterSource {
             String(line.prefix { $0 != "=" && $0 != "#" }.filter { !" \t\"'".contains($0) })
         }
         let hosts = SettingValue.list(zone.hosts.map { .string($0) })
-        let new = zone.hosts.isEmpty ? [] : ["\(Self.key(zone.name)) = \(Self.toml(hosts))"[...]]
         if let head = lines.firstIndex(where: { start(of: $0).lowercased() == "[zones]" }) {
             let table = lines[(head + 1)...].prefix { !start(of: $0).hasPrefix("[") }
             let end = (table.lastIndex { !start(of: $0).isEmpty } ?? head) + 1
             let old = table.firstIndex { start(of: $0) == zone.name }
+            let comment = old.map { " " + lines[$0].drop { $0 != "#" } }.flatMap {
+                $0 == " " ? nil : $0
+            }
+            let line = "\(Self.key(zone.name)) = \(Self.toml(hosts))\(comment ?? "")"
+            let new = zone.hosts.isEmpty ? [] : [line[...]]
             lines.replaceSubrange(old.map { $0..<$0 + 1 } ?? end..<end, with: new)
         }
         let refusal = ConfigurationProblems(
@@ -116,6 +135,12 @@ struct ClusterSource {
                     machine: .current()
                 ).configuration
                 try own.checkListeners(in: file.path)
+                if own.scheduler.isImplied {
+                    throw ConfigurationProblems(
+                        "no machine would get the scheduler files beside \(file.path): use "
+                            + "discovery schedule set, or put them into a folder on each machine, "
+                            + "and name it in scheduler.folder")
+                }
                 nodes.append(Node(host: host, zone: zone.name, text: text, configuration: own))
             }
         }
@@ -125,26 +150,15 @@ struct ClusterSource {
     private func text(for host: String, in zone: Zone) throws(ConfigurationProblems) -> String {
         var port = ServerAddress.defaultNode.port
         var shared: [String] = []
-        // A machine often resolves its own name to loopback, so a name is no address to listen on.
-        let bound = IPAddress(host) != nil || host == "localhost" ? host : "::"
         for entry in file.entries where !Self.isZone(entry) {
             let path = entry.path.lowercased()
-            if ["nodes", "env.zone", "env.host", "cluster.advertise"].contains(path) {
-                throw ConfigurationProblems(
-                    "\(file.path): remove \(entry.path), which is derived from [zones]")
-            }
-            // Every user of a machine can read the node's configuration.
-            if path == "cluster.token" {
-                throw ConfigurationProblems(
-                    "\(file.path): move the value of cluster.token into the file cluster.token")
-            }
+            try requireFitForMachines(entry)
+            if path == Self.namesKey { continue }
             var value = entry.value
-            if Self.listeners.contains(path), case .string(let text) = value,
-                let given = ServerAddress(text)
-            {
-                if path == Self.listeners[0] { port = given.port }
-                let own = ServerAddress(host: bound, port: given.port)
-                if text.hasPrefix(":") { value = .string("\(own)") }
+            if let given = Self.listener(in: entry) {
+                if path == "httpserver.addr" { port = given.address.port }
+                let own = ServerAddress(host: Self.bound(at: host), port: given.address.port)
+                if !given.hasHost { value = .string("\(own)") }
             }
             let names = [entry.table.lowercased(), entry.key].filter { !$0.isEmpty }.map(Self.key)
             shared.append("\(names.joined(separator: ".")) = \(Self.toml(value))")
@@ -158,6 +172,73 @@ struct ClusterSource {
             "cluster.advertise = \"\(ServerAddress(host: host, port: port))\"",
         ]
         return (seeds + own + shared).map { $0 + "\n" }.joined()
+    }
+
+    private func requireFitForMachines(_ entry: SettingEntry) throws(ConfigurationProblems) {
+        let path = entry.path.lowercased()
+        if Self.derivedKeys.contains(path) {
+            throw ConfigurationProblems(
+                "\(file.path): remove \(entry.path), which is derived from [zones]")
+        }
+        // Every user of a machine can read the node's configuration.
+        if path == "cluster.token" {
+            throw ConfigurationProblems(
+                "\(file.path): move the value of cluster.token into the file cluster.token")
+        }
+        guard case .string(let text) = entry.value, text.hasPrefix("{config}") else { return }
+        let name = text.split(separator: "/").dropFirst().first.map(String.init) ?? ""
+        if name == "state" || Self.carried.contains(name) { return }
+        throw ConfigurationProblems(
+            "\(file.path): no machine would get the file of \(entry.path): put it on each machine "
+                + "yourself, and give its absolute path")
+    }
+
+    /// The source from which a machine's installed file was derived. `names`: of its certificate.
+    static func text(behind own: ConfigurationFile, names: [String]) -> String {
+        func text(of path: String) -> String {
+            let value = own.entries.first { $0.path.lowercased() == path }?.value
+            if case .string(let text) = value { return text }
+            return ""
+        }
+        let (host, zone) = (text(of: "env.host"), text(of: "env.zone"))
+        var tables: [String: [String]] = [:]
+        for entry in own.entries {
+            var (table, name, value) = (entry.table, entry.key, entry.value)
+            if isZone(entry) || entry.path == "nodes", case .list(let seeds) = value {
+                (table, name) = ("zones", isZone(entry) ? name : zone)
+                value = .list(seeds.map { address(in: $0).map { .string($0.host) } ?? $0 })
+            } else if derivedKeys.contains(entry.path.lowercased()) {
+                continue
+            } else if let given = listener(in: entry), given.address.host == bound(at: host) {
+                value = .string(":\(given.address.port)")
+            } else if case .string(let path) = value, path.hasPrefix(ClusterFiles.stateFolder) {
+                value = .string("{config}/state" + path.trimmingPrefix(ClusterFiles.stateFolder))
+            }
+            tables[table, default: []].append("\(key(name)) = \(toml(value))\n")
+        }
+        let further = names.filter { $0 != host }.map(SettingValue.string)
+        if !further.isEmpty {
+            tables["tls", default: []].append("names = \(toml(.list(further)))\n")
+        }
+        return tables.sorted { $0.key < $1.key }
+            .map { ($0.isEmpty ? "" : "[\(key($0))]\n") + $1.joined() }.joined(separator: "\n")
+    }
+
+    /// A machine often resolves its own name to loopback, so a name is no address to listen on.
+    private static func bound(at host: String) -> String {
+        IPAddress(host) != nil || host == "localhost" ? host : "::"
+    }
+
+    private static func listener(in entry: SettingEntry) -> (address: ServerAddress, hasHost: Bool)?
+    {
+        guard entry.key.lowercased() == "listen" || entry.path.lowercased() == "httpserver.addr",
+            case .string(let text) = entry.value
+        else { return nil }
+        return ServerAddress(text).map { ($0, !text.hasPrefix(":")) }
+    }
+
+    private static func address(in value: SettingValue) -> ServerAddress? {
+        if case .string(let text) = value { ServerAddress(text) } else { nil }
     }
 
     private static func isZone(_ entry: SettingEntry) -> Bool {

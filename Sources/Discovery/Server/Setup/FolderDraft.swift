@@ -12,6 +12,8 @@ struct FolderDraft {
     /// Absolute.
     let path: String
     private(set) var changes: [(name: String, text: String, access: Access)] = []
+    /// Whether derived files are replaced whatever they hold.
+    var replacesEdits = false
 
     private static let stampStart = "# Do not edit: discovery init derives this file. "
 
@@ -24,11 +26,28 @@ struct FolderDraft {
 
     func exists(_ name: String) -> Bool { unsafe access("\(path)/\(name)", F_OK) == 0 }
 
+    /// The names in the folder, which need not exist.
+    var names: [String] {
+        do { return try Folder(path: path).names(countMax: .max).sorted() } catch { return [] }
+    }
+
+    /// The folders of present and former nodes.
+    var machines: [String] { names.filter { exists("\($0)/node.key") } }
+
     /// The text as it will be; nil if there is no such file.
     func text(of name: String) throws(ConfigurationProblems) -> String? {
         if let change = changes.last(where: { $0.name == name }) { return change.text }
         if !exists(name), errno == ENOENT { return nil }
-        return try ConfigurationFile.text(path: "\(path)/\(name)")
+        do {
+            return try TextFile.read("\(path)/\(name)", bytesMax: ConfigurationFile.bytesMax)
+        } catch {
+            let tool = name.hasSuffix(".crt") ? "x509" : name.hasSuffix(".key") ? "pkey" : nil
+            var reason = error.description
+            if error == .notUTF8, let tool {
+                reason = "it is not plain PEM: openssl \(tool) -in \(name) prints it in that form"
+            }
+            throw ConfigurationProblems(all: [.unreadable(path: "\(path)/\(name)", reason: reason)])
+        }
     }
 
     mutating func put(_ name: String, _ text: String, for access: Access = .everybody)
@@ -55,16 +74,33 @@ struct FolderDraft {
         func stamp(_ body: String) -> String {
             "\(Self.stampStart)\(TokenDigest(of: Array(body.utf8)).id)\n"
         }
-        if let present = try text(of: name) {
+        if !replacesEdits, let present = try text(of: name) {
             if present.hasPrefix(stamp(body)) { return }
             guard present.hasPrefix(stamp(String(present.drop { $0 != "\n" }.dropFirst()))) else {
-                throw ConfigurationProblems(
-                    "\(path)/\(name) was edited, and is out of date: move your edit to the "
-                        + "folder's own discovery.toml or auth.toml, or to a copy, and delete "
-                        + "the file")
+                throw edited(name)
             }
         }
         changes.append((name, stamp(body) + body, access))
+    }
+
+    /// Puts a copy of a file that other programs read too, and which so has no stamp. Throws
+    /// rather than replace a text that `isOldCopy` does not know.
+    mutating func copy(
+        _ name: String, _ text: String, for access: Access = .everybody,
+        isOldCopy: (String) -> Bool
+    ) throws(ConfigurationProblems) {
+        if !replacesEdits, let present = try self.text(of: name), !text.contains(present),
+            !isOldCopy(present)
+        {
+            throw edited(name)
+        }
+        try put(name, text, for: access)
+    }
+
+    private func edited(_ name: String) -> ConfigurationProblems {
+        ConfigurationProblems(
+            "\(path)/\(name) was edited, and is out of date: move your edit to the folder's own "
+                + "files, or to a copy, and delete the file")
     }
 
     /// Makes the folder, and holds the lock that `discovery token` takes for an edit too.

@@ -8,25 +8,28 @@ package enum TokenRotation: String, CaseIterable, Sendable {
 
     /// The token file after this step. A step that is repeated changes nothing.
     func applied(to text: String) throws(ConfigurationProblems) -> String {
-        var lines = text.split(whereSeparator: \.isNewline).map(String.init)
+        let lines = text.split(whereSeparator: \.isNewline).map(String.init)
+        var tokens = NodeAdmission.tokens(in: text)
+        let marks = [Self.next: TokenRotation.add, Self.previous: .use]
+        let comments = lines.filter { marks[$0] == nil && NodeAdmission.tokens(in: $0).isEmpty }
         let last: TokenRotation? =
-            switch lines.count {
+            switch tokens.count {
             case 1: .retire
-            case 3: [Self.next: .add, Self.previous: .use][lines[1]]
+            case 2: lines.compactMap { marks[$0] }.last
             default: nil
             }
         switch (last, self) {
         case (.add?, .add), (.use?, .use), (.retire?, .retire): return text
-        case (.retire?, .add): lines += [Self.next, Token.make()]
-        case (.add?, .use): lines = [lines[2], Self.previous, lines[0]]
-        case (.use?, .retire): lines = [lines[0]]
+        case (.retire?, .add): tokens += [Self.next, Token.make()]
+        case (.add?, .use): tokens = [tokens[1], Self.previous, tokens[0]]
+        case (.use?, .retire): tokens = [tokens[0]]
         case (nil, _):
-            throw ConfigurationProblems("cluster.token must have a single line to be rotated")
+            throw ConfigurationProblems("cluster.token must have a single token to be rotated")
         case (let last?, _):
             throw ConfigurationProblems(
                 "the next step is --rotate-token \(last.following), and not \(self)")
         }
-        return lines.map { $0 + "\n" }.joined()
+        return (comments + tokens).map { $0 + "\n" }.joined()
     }
 
     package var following: TokenRotation {
