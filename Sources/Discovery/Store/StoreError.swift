@@ -26,7 +26,8 @@ package struct StoreInUse: Error, CustomStringConvertible {
     let process: String
 
     package var description: String {
-        "the folder \(folder) is in use by process \(process): end that process, or give this node "
-            + "a folder of its own with --store or store.folder"
+        "the folder \(folder) is in use by process \(process), here or on a machine that shares "
+            + "it: give this node a folder of its own with --store or store.folder, or end that "
+            + "process"
     }
 }

@@ -68,6 +68,8 @@ internal import Glibc
         open(openSocket(family: address.family), wakingWhen: [])
         if descriptor < 0 { return false }
         setOption(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
+        // With `net.ipv6.bindv6only`, `::` would not serve IPv4.
+        if address.family == AF_INET6 { setOption(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 0) }
         // Otherwise a pipelined reply would wait until the one before is acknowledged.
         setOption(descriptor, SOL_TCP, TCP_NODELAY, 1)
         // Otherwise the kernel would buffer megabytes that the client does not read.
@@ -80,7 +82,12 @@ internal import Glibc
         return unsafe address.read { unsafe Glibc.bind(descriptor, $0, $1) }
     }
 
-    private func failure(_ code: Int32) -> LoopError { LoopError("listen on \(name)", errno: code) }
+    private func failure(_ code: Int32) -> LoopError {
+        guard code == EADDRNOTAVAIL else { return LoopError("listen on \(name)", errno: code) }
+        return LoopError(
+            "listen on \(name)",
+            "this machine does not have that address: behind NAT, give 0.0.0.0 as the host")
+    }
 
     /// The bound port, also when 0 was configured.
     var port: UInt16 {

@@ -58,7 +58,10 @@ struct SocketAddress: Sendable {
     /// Where a listener binds. Of a name's addresses, IPv4 comes first, as at a bilibili node. The
     /// choice ignores the order of the answer, so that all loops bind alike. Blocks for a name.
     static func listening(_ host: String, port: UInt16) throws(LoopError) -> Self {
-        if let address = literal(host, port: port) { return address }
+        if let address = literal(host, port: port) {
+            // `::` stands for all addresses, also in a kernel without IPv6.
+            return address.host == "::" && !hasIPv6 ? try listening("0.0.0.0", port: port) : address
+        }
         if case .success = lookUp(host, port: port, flags: AI_NUMERICHOST) {
             throw LoopError("listen on \(host)", "not an IPv4 or IPv6 address")
         }
@@ -66,6 +69,13 @@ struct SocketAddress: Sendable {
             let first = all.min(by: { ($0.family, $0.host) < ($1.family, $1.host) })
         else { throw LoopError("listen on \(host)", "the name does not resolve") }
         return first
+    }
+
+    private static var hasIPv6: Bool {
+        let probe = openSocket(family: AF_INET6)
+        if probe < 0 { return errno != EAFNOSUPPORT }
+        close(probe)
+        return true
     }
 
     /// The address that a system call writes; nil if the call fails.

@@ -41,6 +41,10 @@ package struct LoopConfiguration: Sendable {
 package struct ListenerConfiguration: Sendable {
     /// An IPv4 or IPv6 literal without brackets, or a name, which is resolved at the start.
     package var host: String
+    /// The IP address that `host` stands for.
+    package var resolvedHost: String {
+        do { return try SocketAddress.listening(host, port: port).host } catch { return host }
+    }
     /// 0 asks the system for a free port; `LoopGroup.ports` has the one it chose.
     package var port: UInt16
     /// Whether connections are exempt from `connectionsMax` and the other limits on their number

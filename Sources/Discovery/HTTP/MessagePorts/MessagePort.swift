@@ -47,6 +47,7 @@ internal import Glibc
             setOption(descriptor, Int32(IPPROTO_IP), IP_PKTINFO, 1)
         } else {
             setOption(descriptor, Int32(IPPROTO_IPV6), IPV6_RECVPKTINFO, 1)
+            setOption(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 0)
         }
         // Room for the datagrams that arrive during a long turn.
         setOption(descriptor, SOL_SOCKET, SO_RCVBUF, 1 << 20)
