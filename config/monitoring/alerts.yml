@@ -4,8 +4,11 @@
 groups:
   - name: discovery
     rules:
+      # A node that its peers miss too is left to DiscoveryProblem.
       - alert: DiscoveryDown
-        expr: up{job="discovery"} == 0
+        expr: >-
+          up{job="discovery"} == 0
+          unless on (cluster) discovery_problems{kind="peer_unreachable"} > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -23,10 +26,10 @@ groups:
       # Covers what `discovery status` shows, and takes its severity from the metric. Every node
       # reports a broken app, so those problems are left to the rules with the label app.
       - alert: DiscoveryProblem
-        expr: discovery_problems{kind!~"app_.*"} > 0
+        expr: max by (cluster, kind, severity) (discovery_problems{kind!~"app_.*"}) > 0
         for: 2m
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.kind }}; discovery status says what to do"
+          summary: "{{ $labels.kind }}: discovery status names the nodes, and says what to do"
       # A reload can be refused although a start would take the file, so this is no kind of problem.
       - alert: DiscoveryReloadProblem
         expr: discovery_reload_problem == 1
@@ -35,7 +38,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the node has refused its last reload; the log says why"
       - alert: DiscoveryAppsNotScraped
-        expr: max by (cluster) (up{job="discovery-apps"}) == 0
+        expr: >-
+          group by (cluster) (up{job="discovery"} == 1) unless on (cluster) discovery_apps_unlisted
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -127,6 +131,7 @@ groups:
         expr: >-
           0.99 * max by (cluster) (sum by (cluster, instance) (discovery_instances))
           - min by (cluster) (sum by (cluster, instance) (discovery_instances)) > 10
+          unless on (cluster) discovery_problems{kind="peer_unreachable"} > 0
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -77,6 +77,9 @@ struct WhyCommand: ClientCommand {
                         + (data.isFailingOpen ? [InstanceStory.failingOpen(app.appid)] : [])
                         + (try RuleList.sentences(of: app, at: registry)))
             }
+            if let refusal = format.json ? nil : refusal(of: app, at: registry) {
+                try CommandOutput.show([refusal])
+            }
             guard data.unheard.isEmpty else {
                 let nodes = data.unheard.joined(separator: ", ")
                 throw .inconclusive("no answer from these nodes, which may know more: \(nodes)")
@@ -87,6 +90,20 @@ struct WhyCommand: ClientCommand {
             throw .negative(
                 "no node remembers \(name) in env \(app.env): it has never registered, or "
                     + "that was long ago\(names?.hint ?? "")")
+        }
+    }
+
+    /// A refused write leaves no event, so only the problems tell of it.
+    private func refusal(of app: API.AppName, at registry: RegistryConnection) -> String? {
+        let status: API.Status
+        do { status = try registry.ask(.status).data() } catch { return nil }
+        let problem = (status.problems + status.peerProblems).first { problem in
+            problem.kind == Problem.Kind.writesRefused.rawValue
+                && problem.apps.contains { ($0.env, $0.appid) == (app.env, app.appid) }
+        }
+        return problem.map { _ in
+            "The ACLs keep refusing the writes of \(app.appid). Give its programs a token that may "
+                + "write it. The nodes' logs name the callers."
         }
     }
 

@@ -31,16 +31,16 @@ struct UpgradeCheckCommand: ClientCommand {
 
     func carryOut() throws(CommandFailure) {
         let status = try ClusterStatus(at: try nodes.connect(), count: count)
-        var obstacles = status.problems.filter(\.body.blocksRestart)
+        var obstacles = status.problems.filter(\.blocksRestart)
         if status.mayOmitObstacle, obstacles.isEmpty {
             obstacles.append(
-                ClusterProblem(
+                ClusterProblem.of(
                     .problemsOmitted, "registry", "a node lists only some of its problems",
                     remedy: "mend those in discovery status"))
         }
         if status.registeredCount < 2 {
             obstacles.append(
-                ClusterProblem(
+                ClusterProblem.of(
                     .singleNode, "registry", "there is only one node",
                     remedy: "add a node, or the registry is down while it restarts"))
         }
@@ -48,11 +48,11 @@ struct UpgradeCheckCommand: ClientCommand {
             try format.show(
                 .record([
                     "may_restart": .boolean(obstacles.isEmpty),
-                    "problems": .list(obstacles.map(\.tree)),
+                    "problems": .list(obstacles.map(\.listed)),
                 ]))
         }
         if !obstacles.isEmpty {
-            let lines = ["wait:"] + obstacles.map { $0.line(among: status.registeredCount) }
+            let lines = ["wait:"] + obstacles.map(\.line)
             throw .negative(format.json ? "" : lines.joined(separator: "\n"))
         }
         if format.json { return }

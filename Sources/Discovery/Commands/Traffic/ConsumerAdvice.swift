@@ -36,7 +36,7 @@ struct ConsumerAdvice {
             guard let advice = Self(of: effect.app, at: registry) else { return [] }
             return advice.lines(emptying: effect.emptiedZones)
                 + (excludes ? advice.linesOnStatus : [])
-                + (needsWeights ? advice.linesOnWeights(isAboutZones: isAboutZones) : [])
+                + (needsWeights ? advice.linesOnWeights(report, isAboutZones: isAboutZones) : [])
         }
     }
 
@@ -73,7 +73,7 @@ struct ConsumerAdvice {
         return line.map { [$0] } ?? []
     }
 
-    private func linesOnWeights(isAboutZones: Bool) -> [String] {
+    private func linesOnWeights(_ report: API.RuleReport, isAboutZones: Bool) -> [String] {
         let effect =
             "A consumer without weights shares its requests equally among all listed instances"
             + (isAboutZones ? ", whatever their zones." : ".")
@@ -83,7 +83,7 @@ struct ConsumerAdvice {
         ].compactMap { use, heading in
             list(heading) { Self.use(of: $0, isAboutZones: isAboutZones) == use }
         }
-        return lists.isEmpty ? [] : lists + [effect]
+        return lists.isEmpty ? [] : lists + [effect] + report.sharesWithoutWeights
     }
 
     private func list(_ heading: String, where fits: (API.Consumer) -> Bool) -> String? {

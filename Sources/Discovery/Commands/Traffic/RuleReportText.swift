@@ -33,10 +33,27 @@ extension API.RuleReport {
         var table = TextTable("ZONE", by?.uppercased() ?? "", "INSTANCES", "BEFORE", "AFTER")
         for row in rows {
             table.add(
-                row.zone, row.value == "" ? "(none)" : row.value ?? "(others)", "\(row.count)",
+                row.zone, Self.name(of: row), "\(row.count)",
                 Self.percent(row.before), Self.percent(row.after))
         }
         return table.lines
+    }
+
+    /// For each zone of a split, what its versions get by the numbers of their instances. A version
+    /// without a share is not listed.
+    var sharesWithoutWeights: [String] {
+        let zones = Dictionary(grouping: (values ?? []).filter { $0.after > 0 }, by: \.zone)
+        return zones.sorted { $0.key < $1.key }.map { zone, rows in
+            let total = Int64(rows.reduce(0) { $0 + $1.count })
+            let parts = rows.map {
+                "\(BalanceCommand.percent(Int64($0.count), of: total)) to \(Self.name(of: $0))"
+            }
+            return "In \(zone), such a consumer sends \(Message.list(parts))."
+        }
+    }
+
+    private static func name(of row: API.Subset) -> String {
+        row.value == "" ? "(none)" : row.value ?? "(others)"
     }
 
     /// The shares of the zones. A split or a warm-up seldom changes these.

@@ -36,6 +36,8 @@ struct OwnInstance {
         // Peers without the replication protocol join the addresses with commas. Without the slash
         // they would read `a:1,https:` as the host.
         addresses = secure.map { ["http://\(address)/", "https://\($0)"] } ?? ["http://\(address)"]
+        // Many clients call the first address. Peers know the node by the first http address.
+        if settings.dialedPort.tls != nil { addresses.reverse() }
     }
 
     func record(version: RecordVersion, at wall: WallTime) -> (record: Record, state: Record.State)

@@ -48,7 +48,10 @@ package struct MissingApp: Hashable, Sendable {
 
 /// One line of `/nodes`.
 package struct NodeEntry: Equatable, Sendable {
+    /// By which the nodes know each other.
     package var address: String
+    /// See `DialedPort`.
+    package var openAddress: String
     /// 0: reachable. 1: unreachable.
     package var status: Int
     package var zone: String
@@ -57,7 +60,7 @@ package struct NodeEntry: Equatable, Sendable {
 
     package init(address: String, status: Int, zone: String, isRefusing: Bool = false) {
         self.isRefusing = isRefusing
-        self.address = address
+        (self.address, openAddress) = (address, address)
         self.status = status
         self.zone = zone
     }

@@ -30,7 +30,7 @@ extension Node {
             guard let outcome = watches.run(query, id, batch, &registry, in: &step) else { return }
             step.respond(to: id, outcome)
         case .nodes(let ofAllZones):
-            step.respond(to: id, .nodes(cluster.nodes(ofAllZones: ofAllZones)))
+            step.respond(to: id, .nodes(nodes(ofAllZones: ofAllZones)))
         case .drains: step.respond(to: id, .drains(listDrains(in: &step)))
         case .status: step.respond(to: id, .status(facts(step.journal.statistics, at: step.moment)))
         case .why(let query): workQueues.questions.add(.why(query), for: id, of: batch)

@@ -56,7 +56,16 @@ extension Node {
     // MARK: Peers and store
 
     /// `/nodes`: this node and the others of its zone.
-    package var nodes: [NodeEntry] { cluster.nodes(ofAllZones: false) }
+    package var nodes: [NodeEntry] { nodes(ofAllZones: false) }
+
+    func nodes(ofAllZones: Bool) -> [NodeEntry] {
+        cluster.nodes(ofAllZones: ofAllZones).map {
+            var entry = $0
+            entry.openAddress = settings.dialedPort.address(of: entry.address)
+            return entry
+        }
+    }
+
     /// The peers that are sent the writes made here, in no particular order.
     package var targets: [String] { cluster.targetAddresses }
     /// Whether every reachable target has acknowledged everything.
@@ -132,7 +141,7 @@ extension Node {
             report: report(statistics, at: now), isTransferring: isTransferring,
             holdsAll: watches.readiness.holdsAll(at: now.monotonic),
             instanceBytes: (instanceBytes, settings.instanceBytesMax),
-            entries: cluster.nodes(ofAllZones: true),
+            entries: nodes(ofAllZones: true),
             registered: held(watches.nodesAppKey)?.instances ?? [],
             apps: appCensus(at: now.monotonic, onlyTroubled: true), rules: trafficRules(at: now),
             stranded: registry.census.stranded(

@@ -71,6 +71,7 @@ package struct NodeSettings: Sendable, Equatable {
     package var checkSocketsMax = 256
     /// Whether teams are kept apart, so that no address lets one app replace another's instance.
     package var isolatesApps = false
+    package var dialedPort = DialedPort()
     /// Whether one address may be another machine in each zone.
     package var addressesOverlap = false
 

@@ -84,7 +84,7 @@ struct DashboardPages {
             })
     }
 
-    private var status: JSONTree { query.node.status(inspection.facts).body.tree }
+    private var status: JSONTree { query.node.status(inspection.facts).joinedBody.tree }
 
     // MARK: Apps
 

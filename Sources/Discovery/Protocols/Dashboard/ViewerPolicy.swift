@@ -14,9 +14,11 @@ struct ViewerPolicy {
         """,
         "status": "filling limited more_blocking more_problems nodes problems",
         "nodes": """
-        address bilibili divergent lag_milliseconds name reachable version writes_queued zone
+        address bilibili divergent lag_milliseconds name open_address reachable version \
+        writes_queued zone
         """,
-        "problems": "app blocks_restart cause ends kind remedy severity subject text",
+        "problems":
+            "app begin_timestamp blocks_restart cause ends kind remedy severity subject text",
         "app": "env appid", "warned_apps": "env appid",
         "zones": "name counts ages", "troubled": "apps total", "empty": "names total",
         "apps": "id counts zones versions condition found isSplit cause",

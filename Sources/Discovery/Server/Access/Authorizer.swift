@@ -38,6 +38,9 @@ struct Authorizer {
         // A filtered catalog would look like an empty registry.
         if caller.hasUnknownToken, rights.isEnforced {
             let isWrite = right == .writeApps
+            for app in isWrite ? operation.apps(in: batch) : [] {
+                rights.refusedWrites.note(app, at: Clocks.now.monotonic)
+            }
             audit.noteRefusal(
                 "a \(isWrite ? "write" : "read") refused: the token is unknown or has expired "
                     + "(from \(caller.address))", isWrite ? .refusedWrites : .refusedReads,

@@ -1,4 +1,5 @@
 internal import DiscoveryCore
+internal import DiscoveryPlatform
 internal import DiscoveryWire
 internal import Synchronization
 
@@ -41,6 +42,7 @@ final class Rights: Sendable {
         }
     }
 
+    let refusedWrites = RefusedWrites()
     private let audit: AuditLog
     private let file: FileWatcher<FileSet<Rules>>
     /// Whether the mode is not `off`. Every request asks this, so it takes no lock.
@@ -119,6 +121,7 @@ final class Rights: Sendable {
             + (allowed.isEmpty ? "nothing" : allowed) + caller.tokenAdvice
         let isEnforced = isEnforced
         refusals.add(1, ordering: .relaxed)
+        if isEnforced, act == .write, let app { refusedWrites.note(app, at: Clocks.now.monotonic) }
         let kind = act == .write ? "write" : "read"
         audit.noteRefusal(
             "a \(kind) \(isEnforced ? "refused" : "would be refused"): \(sentence)",

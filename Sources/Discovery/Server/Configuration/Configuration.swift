@@ -118,7 +118,31 @@ extension Configuration {
         var givenKeys: Set<String>
         /// Whether neither a file nor a zone, an env or `--node` is given. Such a node is for
         /// trying things out, and stays on its own.
-        var isTrial: Bool
+        var isTrial: Bool { circumstances.isTrial }
+        fileprivate var entries: [SettingEntry]
+        fileprivate var circumstances: Circumstances
+
+        /// These settings where `isTaken` is true for the key in lower case, and otherwise those of
+        /// `running`. Throws if the two do not fit together.
+        func taking(over running: Loaded, where isTaken: (String) -> Bool)
+            throws(ConfigurationProblems) -> Loaded
+        {
+            var reader = SettingReader(origin: circumstances.file ?? SettingReader.builtIn)
+            for entry in entries where isTaken(entry.path.lowercased()) { reader.add(entry) }
+            for entry in running.entries where !isTaken(entry.path.lowercased()) {
+                reader.add(entry)
+            }
+            let protocols = configuration.protocols.all.map { type(of: $0) }
+            return try Configuration.load(&reader, in: circumstances, protocols: protocols)
+        }
+    }
+
+    /// What the defaults depend on.
+    fileprivate struct Circumstances: Sendable, Equatable {
+        let file: String?
+        let stateHome: String
+        let machine: Machine
+        let isTrial: Bool
     }
 
     /// Reads and checks all settings. Flags win over the file, the file over the environment, and
@@ -147,11 +171,19 @@ extension Configuration {
         for entry in isTrial ? NodeIdentity.trial + Protocols.trial : [] {
             reader.fillGap(with: entry)
         }
+        let circumstances = Circumstances(
+            file: file?.path, stateHome: environment.stateHome, machine: machine, isTrial: isTrial)
+        return try load(&reader, in: circumstances, protocols: protocols)
+    }
 
+    private static func load(
+        _ reader: inout SettingReader, in circumstances: Circumstances,
+        protocols: [any RegistryProtocol.Type]
+    ) throws(ConfigurationProblems) -> Loaded {
         var configuration = Configuration(
-            reading: &reader, file: file?.path, stateHome: environment.stateHome, machine: machine,
-            protocols: protocols)
-        let isLocalTrial = isTrial && configuration.listen.isLoopback
+            reading: &reader, file: circumstances.file, stateHome: circumstances.stateHome,
+            machine: circumstances.machine, protocols: protocols)
+        let isLocalTrial = circumstances.isTrial && configuration.listen.isLoopback
         if isLocalTrial { configuration.checks.allowLoopback() }
         configuration.node.withholdsShortApps = !isLocalTrial
         reader.rejectUnknown()
@@ -161,7 +193,8 @@ extension Configuration {
         return Loaded(
             configuration: configuration, effective: reader.effective,
             ignoredKeys: reader.ignoredKeys,
-            knownKeys: reader.knownKeys, givenKeys: reader.givenKeys, isTrial: isTrial)
+            knownKeys: reader.knownKeys, givenKeys: reader.givenKeys,
+            entries: reader.givenEntries, circumstances: circumstances)
     }
 
     private init(
@@ -220,6 +253,7 @@ extension Configuration {
             "auth.trust_loopback", default: auth.mode != .enforce)
         node.isolatesApps = auth.mode == .enforce
         tls = TLSSettings(reading: &reader)
+        node.dialedPort = tls.isOnly ? DialedPort(tls: tls.listen?.port) : DialedPort()
         adminAccess = AdminSettings(reading: &reader, tls: tls, admission: admission, auth: auth)
         self.protocols = Protocols(protocols, reading: &reader)
         node.addressesOverlap = self.protocols.addressesOverlap

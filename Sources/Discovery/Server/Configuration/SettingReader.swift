@@ -57,6 +57,8 @@ struct SettingReader {
 
     /// The keys that are set somewhere, in lower case.
     var givenKeys: Set<String> { Set(order) }
+    /// For each of these keys, the entry that has won.
+    var givenEntries: [SettingEntry] { order.compactMap { entries[$0] } }
 }
 
 // MARK: Layers

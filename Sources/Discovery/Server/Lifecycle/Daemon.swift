@@ -115,7 +115,9 @@ struct Daemon {
             makeAttachment: { BodyCache(rowCount: $0, in: memory, lists: lists) },
             scheduleFormat: ScheduleFormat(configuration.scheduler.shape))
         let queue = NodeQueue(
-            node: node, log: NodeLog(logger: logger), memory: memory, store: services.store,
+            node: node, log: NodeLog(logger: logger, dialedPort: settings.dialedPort),
+            memory: memory,
+            store: services.store,
             onOpening: onOpening)
         repeatEvery(milliseconds: 1_000, "lists") {
             lists.sweep(retiredBytes: queue.look { $0.retiredBytes })
@@ -261,6 +263,7 @@ struct Daemon {
             if configuration.tls.isOnly { served = listen }
         }
         logProtocolPorts(group.ports)
+        if served.isName { logResolution(of: served) }
         tellNode(.announced(address: advertise.description, secure: secure?.description), context)
         logger.notice(
             "listening on \(served)",
@@ -270,6 +273,20 @@ struct Daemon {
                 "engine": "\(configuration.engine.rawValue)",
             ])
         manager.tellReady()
+    }
+
+    /// Debian's `/etc/hosts` gives a machine's own name the address 127.0.1.1.
+    private func logResolution(of name: ServerAddress) {
+        let host = ListenerConfiguration(host: name.host, port: name.port).resolvedHost
+        let seeds = configuration.nodes + configuration.zones.flatMap(\.nodes)
+        guard ServerAddress(host: host, port: name.port).isLoopback,
+            seeds.contains(where: { !$0.isLoopback && $0.host != name.host })
+        else { return logger.notice("\(name.host) is \(host)") }
+        logger.warning(
+            """
+            \(name.host) is the loopback address \(host) on this machine, so no other node can \
+            reach this one: listen on 0.0.0.0, and put the name into cluster.advertise
+            """)
     }
 
     /// The ports of single protocols are the last ones.

@@ -10,6 +10,7 @@ struct NodeServices: Sendable {
     let rights: Rights
     let peers: FileWatcher<FileSet<PeerGuard>>
     let shared: SharedSettings
+    let peerProblems: PeerProblems
     let loss = PacketLoss()
     /// nil: without TLS.
     let tls: FileWatcher<FileSet<NodeTLS>>?
@@ -30,10 +31,13 @@ struct NodeServices: Sendable {
         store = StoreWriter(settings: configuration.store, logger: logger)
         audit = AuditLog(path: configuration.auditFile, logger: logger)
         rights = Rights(try Rights.read(configuration.auth), logger: logger, audit: audit)
+        try rights.principals?.requireUnknown(
+            clusterTokens: try configuration.admission.readTokens())
         let admission = try PeerGuard.read(configuration.admission)
         admission.value.known.ownAddress = configuration.advertise.description
         peers = FileWatcher(FileSet(admission, logger: logger, audit: audit))
         shared = SharedSettings(loaded, rights: rights, scheduler: scheduler)
+        peerProblems = PeerProblems(shared: shared)
         tls = try NodeTLS.read(configuration.tls, atStart: true).map { [audit] in
             if let problem = $0.value.problem {
                 logger.error("[tls]: \(problem)")
@@ -69,6 +73,8 @@ struct NodeServices: Sendable {
         // Rights and certificates are read even if they stay as they are: the next start needs
         // them.
         let rules = try Rights.read(configuration.auth, replacing: rights.rules)
+        try rules.value.principals?.requireUnknown(
+            clusterTokens: try configuration.admission.readTokens())
         let admission = try PeerGuard.read(configuration.admission, known: peers.status.value.known)
         let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
         // The last step that can fail, and the first that changes something.

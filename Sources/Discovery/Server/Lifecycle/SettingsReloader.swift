@@ -18,7 +18,9 @@ final class SettingsReloader: Sendable {
     ]
 
     private struct State {
-        /// The values in effect, by key.
+        var inEffect: Configuration.Loaded
+        /// The values in effect, by key. A default that a restart would change is still the old
+        /// one.
         var values: [String: String]
         var hasFailed = false
     }
@@ -36,7 +38,7 @@ final class SettingsReloader: Sendable {
         self.load = load
         self.services = services
         self.logger = logger
-        state = Mutex(State(values: Self.values(of: loaded)))
+        state = Mutex(State(inEffect: loaded, values: Self.values(of: loaded)))
     }
 
     /// Whether the last attempt found a mistake.
@@ -47,7 +49,7 @@ final class SettingsReloader: Sendable {
     func reload() throws(ConfigurationProblems) -> [String] {
         try state.withLock { state throws(ConfigurationProblems) in
             do throws(ConfigurationProblems) {
-                let sentences = try take(try load(), into: &state.values)
+                let sentences = try take(try load(), into: &state)
                 state.hasFailed = false
                 for sentence in sentences { logger.notice("\(sentence)") }
                 services.audit.note("reload", ["outcome": sentences.joined(separator: "; ")])
@@ -62,24 +64,32 @@ final class SettingsReloader: Sendable {
         }
     }
 
-    private func take(
-        _ loaded: Configuration.Loaded, into values: inout [String: String]
-    ) throws(ConfigurationProblems) -> [String] {
-        let new = Self.values(of: loaded)
-        let changed = Set(values.keys).union(new.keys).filter { new[$0] != values[$0] }
-        var taken = changed.intersection(Self.changeable.union(loaded.configuration.protocols.keys))
-        // `nodes` are the nodes of this zone. If the zone has to wait, the seeds do too.
-        if !changed.contains("env.zone") {
-            taken.formUnion(changed.filter { $0 == "nodes" || $0.hasPrefix("zones.") })
-        }
+    private func take(_ loaded: Configuration.Loaded, into state: inout State)
+        throws(ConfigurationProblems) -> [String]
+    {
+        let (old, new) = (state.values, Self.values(of: loaded))
+        let changed = Set(old.keys).union(new.keys).filter { new[$0] != old[$0] }
+        let keys = Set(
+            Self.changeable.union(loaded.configuration.protocols.keys).map { $0.lowercased() })
         // The keys of [tls] were checked together. If one of them has to wait, all do.
-        if changed.subtracting(taken).contains(where: { $0.hasPrefix("tls.") }) {
-            taken = taken.filter { !$0.hasPrefix("tls.") }
+        let takesTLS = changed.allSatisfy { !$0.hasPrefix("tls.") || keys.contains($0) }
+        func isTaken(_ key: String) -> Bool {
+            // `nodes` are the nodes of this zone. If the zone has to wait, the seeds do too.
+            if key == "nodes" || key.hasPrefix("zones.") { return !changed.contains("env.zone") }
+            return keys.contains(key) && (takesTLS || !key.hasPrefix("tls."))
         }
-        try refuseLockout(by: loaded.configuration, after: values)
-        // A new port waits for a restart, so a reload does not test whether it is free.
-        let warnings = try services.apply(loaded.configuration, changed: taken)
-        for key in taken { values[key] = new[key] }
+        let taken = changed.filter { isTaken($0.lowercased()) }
+        try refuseLockout(by: loaded.configuration, after: old)
+        let inEffect: Configuration.Loaded
+        do {
+            inEffect = try loaded.taking(over: state.inEffect, where: isTaken)
+        } catch {
+            let reason = "the new settings fit only together with those that need a restart"
+            throw ConfigurationProblems(all: [.refused("\(reason): restart the node")] + error.all)
+        }
+        let warnings = try services.apply(inEffect.configuration, changed: taken)
+        state.inEffect = inEffect
+        for key in taken { state.values[key] = new[key] }
         if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
         return Self.sentences(taken, changed.subtracting(taken)) + warnings
     }

@@ -5,6 +5,7 @@ internal import DiscoveryHTTP
 /// has to know at the levels above.
 struct NodeLog: Sendable {
     let logger: Logger
+    var dialedPort = DialedPort()
 
     func tell(_ note: Note) {
         switch note {
@@ -164,7 +165,7 @@ struct NodeLog: Sendable {
             logger.notice("another node has left the cluster", metadata: fields(address, zone))
         case .writeRefused(let key, let address, let reason):
             var fields = fields(of: key)
-            fields["node"] = "\(address)"
+            fields["node"] = "\(dialedPort.address(of: address))"
             if !reason.isEmpty { fields["reason"] = "\(reason)" }
             logger.warning(
                 """
@@ -176,13 +177,17 @@ struct NodeLog: Sendable {
                 """
                 too many writes waited for another node and were dropped: the next comparison \
                 sends what is missing there
-                """, metadata: ["node": "\(address)", "outbox_max": "\(countMax)"])
+                """,
+                metadata: [
+                    "node": "\(dialedPort.address(of: address))", "outbox_max": "\(countMax)",
+                ])
         case .recordsSkipped(let address, let count):
             logger.warning(
                 """
                 some instances of another node are not copied to this node: they break a rule or \
                 a limit here
-                """, metadata: ["node": "\(address)", "instances": "\(count)"])
+                """,
+                metadata: ["node": "\(dialedPort.address(of: address))", "instances": "\(count)"])
         case .bucketTooLarge(let bytes, let bytesMax):
             logger.warning(
                 """
@@ -219,7 +224,7 @@ struct NodeLog: Sendable {
     }
 
     private func fields(_ address: String, _ zone: String) -> Logger.Metadata {
-        ["node": "\(address)", "zone": "\(zone)"]
+        ["node": "\(dialedPort.address(of: address))", "zone": "\(zone)"]
     }
 
     private func debug(_ message: @autoclosure () -> String, _ key: InstanceKey) {

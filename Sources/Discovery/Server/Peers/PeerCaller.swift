@@ -14,8 +14,9 @@ final class PeerCaller {
     private let tls: FileWatcher<FileSet<NodeTLS>>?
     private let loss: PacketLoss
     private let shared: SharedSettings
+    private let problems: PeerProblems
     /// The digests of `shared` that the peers in `told` were sent, and since when.
-    private var telling: (digests: [String], since: Instant) = ([], .longAgo)
+    private var telling: (digests: SharedSettings.Digests, since: Instant) = (.init(), .longAgo)
     private var told: Set<String> = []
     private let limits: WireLimits
     private var translator: Translator
@@ -44,7 +45,7 @@ final class PeerCaller {
 
     init(loop: EventLoop, node: NodeID, services: NodeServices, configuration: Configuration) {
         (self.loop, tls, shared, loss) = (loop, services.tls, services.shared, services.loss)
-        limits = configuration.wire.limits
+        (limits, problems) = (configuration.wire.limits, services.peerProblems)
         translator = Translator(configuration.bilibiliNodes, seed: node.rawValue)
         (names, refused) = (PeerNames(loop: loop), services.audit.refusedSenders)
         (settings, advertise) = (configuration.node, configuration.advertise)
@@ -64,11 +65,7 @@ final class PeerCaller {
     }
 
     func reconfigure(_ configuration: Configuration) {
-        let old = exchange(&settings, with: configuration.node)
-        // If the zone has changed, the new seeds wait for a restart, as the zone does.
-        if settings.zone != old.zone {
-            (settings.zone, settings.cluster.configured) = (old.zone, old.cluster.configured)
-        }
+        settings = configuration.node
         updateSeeds(isForced: true)
     }
 
@@ -78,6 +75,22 @@ final class PeerCaller {
             names.refresh(seed.host, isUrgent: isUrgent)
         }
         names.forgetUnused()
+    }
+
+    /// Asks the peers whose problems have changed for their status. To be called about every
+    /// second.
+    func fetchProblems() {
+        for (peer, text) in problems.due(at: now) {
+            guard let address = ServerAddress(text) else { continue }
+            let hosts = address.isName ? names.known(address.host) : []
+            let call = outgoing(.get, Route.status.path, to: address, hosts: hosts)
+            loop.call(call) { [problems] outcome in
+                guard case .success(let reply) = outcome,
+                    let body = reply.decodedBody(bytesMax: Self.replyBytesMax)
+                else { return problems.take(nil, of: peer) }
+                problems.take(PeerReplyReader.status(in: body), of: peer)
+            }
+        }
     }
 
     func resolved(_ name: String, _ addresses: PeerNames.Addresses) {
@@ -148,10 +161,10 @@ final class PeerCaller {
         }
         let question = PeerReplyReader.Question(request.content)
         let message = PeerRequestWriter.write(request.content)
-        var headers = headers
-        if let value = peers.credential(for: address, at: hosts + [address.host], isSeed: isSeed) {
-            headers.append((name: "\(PeerGuard.header)", value: value))
-        }
+        var call = outgoing(
+            message.isPost ? .post : .get, message.target, to: address, hosts: hosts,
+            replyBytesMax: question == .fetchAll ? limits.fetchAllBytesMax : Self.replyBytesMax)
+        var headers = call.headers
         if let type = message.contentType { headers.append((name: "Content-Type", value: type)) }
         if question == .write {
             // A bilibili node answers a write only after its own peers have answered. It waits 40 s
@@ -163,19 +176,7 @@ final class PeerCaller {
         if question == .exchange, let value = settingsHeader(for: request.address) {
             headers.append((name: "\(SharedSettings.header)", value: value))
         }
-        let security = tls?.status.value.calls
-        var call = OutgoingCall(
-            message.isPost ? .post : .get, message.target,
-            at: CallAddress(
-                host: address.host, port: address.port, authorities: security?.authorities,
-                dialedPort: security?.port, aliases: seeds.names),
-            timeoutMilliseconds: Int(
-                clamping: settings.cluster.callDurationMax / TimeSpan.millisecond),
-            replyBytesMax: question == .fetchAll
-                ? limits.fetchAllBytesMax : PeerCaller.replyBytesMax)
-        (call.headers, call.body, call.resolved) = (headers, message.body, hosts)
-        call.countsPackets = true
-        if peers.admitsSeeds { call.source = seedAddress }
+        (call.headers, call.body, call.countsPackets) = (headers, message.body, true)
         call.stallMilliseconds = Int(clamping: request.timeout / TimeSpan.millisecond)
         if question == .exchange {
             let distance = max(.zero, request.timeout - settings.cluster.callTimeout)
@@ -194,6 +195,29 @@ final class PeerCaller {
                 answered(id, PeerAnswer(outcome: .noAnswer(failure.description)))
             }
         }
+    }
+
+    /// A call with this node's name and credentials.
+    private func outgoing(
+        _ method: Method, _ target: String, to address: ServerAddress, hosts: [String],
+        replyBytesMax: Int = PeerCaller.replyBytesMax
+    ) -> OutgoingCall {
+        let security = tls?.status.value.calls
+        var call = OutgoingCall(
+            method, target,
+            at: CallAddress(
+                host: address.host, port: address.port, authorities: security?.authorities,
+                dialedPort: security?.port, aliases: seeds.names),
+            timeoutMilliseconds: Int(
+                clamping: settings.cluster.callDurationMax / TimeSpan.millisecond),
+            replyBytesMax: replyBytesMax)
+        (call.headers, call.resolved) = (headers, hosts)
+        let isSeed = seeds.nodes.contains { ServerAddress($0.address) == address }
+        if let value = peers.credential(for: address, at: hosts + [address.host], isSeed: isSeed) {
+            call.headers.append((name: "\(PeerGuard.header)", value: value))
+        }
+        if peers.admitsSeeds { call.source = seedAddress }
+        return call
     }
 
     /// Nil if the peer has got the present settings lately.

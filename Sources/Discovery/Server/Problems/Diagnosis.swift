@@ -19,8 +19,9 @@ struct ProcessFacts: Sendable {
     var certificate: (start: Int, end: Int)?
     var nextCA: (start: Int, end: Int)?
     var nextACLEnd: CalendarDay?
-    /// The settings in which each peer differs from this node.
-    var differences: [SharedSettings.Peer: [SharedSettings.Group]] = [:]
+    var ownDigests = SharedSettings.Digests()
+    var peerDigests: [SharedSettings.Peer: SharedSettings.Digests] = [:]
+    var refusedApps: [AppKey] = []
     /// The addresses of the peers to which many packets are lost.
     var lossyPeers: Set<String> = []
     /// The IP addresses from which this node has lately refused a node's write.
@@ -49,8 +50,10 @@ struct Diagnosis {
     /// The critical ones come first, and among them those of nodes.
     var problems: [Problem] {
         let parts = [
-            readiness, namesakes, members.dropFirst().flatMap(problems(of:)), refusals, clocks,
-            store, losses, files, expiries, protections, apps, rules, stranded, maintenances,
+            readiness, namesakes, members.dropFirst().flatMap(problems(of:)), differences,
+            refusals, clocks, store, losses, files, expiries, refusedWrites, protections, apps,
+            rules,
+            stranded, maintenances,
         ]
         let all = parts.joined()
         return all.filter { $0.severity == .critical } + all.filter { $0.severity != .critical }
@@ -70,33 +73,47 @@ struct Diagnosis {
         }
         let report = node.report
         let cause: String
+        var apps: [AppKey] = []
         if report.isStopping {
             cause = "is about to stop"
         } else if report.isJoining || node.isTransferring && report.withholding == nil {
             cause = "has not finished copying the registry"
         } else if let withheld = report.withholding {
-            let names = withheld.apps.filter(node.isReadable).map {
-                String(decoding: $0.packed[$0.appid.range], as: UTF8.self)
-            }
-            cause =
-                withheld.predicate
-                + (names.isEmpty ? "" : ", such as \(names.joined(separator: ", "))")
+            (cause, apps) = (withheld.predicate, withheld.apps.filter(node.isReadable))
         } else {
             return []
         }
         return [
             Problem(
-                .notReady, own, .warning, blocksRestart: true, "\(own) \(cause)",
+                .notReady, own, .warning, blocksRestart: true, apps: apps, "\(own) \(cause)",
                 remedy: "wait for it")
         ]
     }
 
-    private func differences(of member: NodeStatus.Member) -> [SharedSettings.Group]? {
-        member.name.flatMap { process.differences[.init(zone: member.entry.zone, name: $0)] }
+    private func digests(of member: NodeStatus.Member) -> SharedSettings.Digests? {
+        member.peer.flatMap { process.peerDigests[$0] }
+    }
+
+    /// The fewest nodes come first, because they have most likely missed a change.
+    private var differences: [Problem] {
+        let all = zip(members, [process.ownDigests] + members.dropFirst().map(digests))
+        return SharedSettings.Group.allCases.compactMap { group in
+            let known = all.compactMap { member, digests in
+                digests?.groups[group].map { (name: member.name ?? "", digest: $0) }
+            }
+            let sides = Dictionary(grouping: known, by: \.digest).values
+                .map { $0.map(\.name).sorted() }.sorted { ($0.count, $0[0]) < ($1.count, $1[0]) }
+            guard sides.count > 1 else { return nil }
+            let others = sides.dropFirst().map(Message.list).joined(separator: ", and from ")
+            return Problem(
+                .settingsDiffer, group.rawValue, group == .acls ? .critical : .warning, node: "",
+                "\(Message.each(of: sides[0])) differs from \(others) in \(group.subject)",
+                remedy: group.remedy)
+        }
     }
 
     private var namesakes: [Problem] {
-        guard differences(of: members[0]) != nil else { return [] }
+        guard digests(of: members[0]) != nil else { return [] }
         let cause = "another node has the name of \(own)"
         return [
             Problem(.nameTaken, own, .critical, cause, remedy: "give each node its own env.host")
@@ -105,15 +122,9 @@ struct Diagnosis {
 
     private func problems(of peer: NodeStatus.Member) -> [Problem] {
         let (name, isNear) = (peer.title, peer.entry.zone == members[0].entry.zone)
-        let pair = [own, name].sorted().joined(separator: " and ")
-        var found = (differences(of: peer) ?? []).map { group in
-            Problem(
-                .settingsDiffer, "\(group.rawValue) of \(pair)",
-                group == .acls ? .critical : .warning, "\(pair) \(group.difference)",
-                remedy: group.remedy)
-        }
+        var found: [Problem] = []
         if peer.link?.kind == .own, Version.isTooOld(peer.version) {
-            let cause = "\(name) runs release \(peer.version), which is too old for \(own)"
+            let cause = "\(name) runs release \(peer.version), which is too old"
             let remedy =
                 "upgrade all nodes to \(Version.oldestPeer) first, or stop all nodes at once and "
                 + "upgrade them"
@@ -123,8 +134,8 @@ struct Diagnosis {
         if peer.entry.isRefusing {
             let refusing = Problem(
                 .peerRefusing, name, .critical, blocksRestart: true,
-                "\(name) refuses every message of \(own)",
-                remedy: "make this node its seed, or compare cluster.token, env and release")
+                "\(name) refuses every message of a peer",
+                remedy: "make that peer its seed, or compare cluster.token, env and release")
             return found + [refusing]
         }
         guard let link = peer.link else { return found }
@@ -134,8 +145,8 @@ struct Diagnosis {
             found.append(Problem(.peerUnsteady, name, .warning, cause, remedy: remedy))
         }
         if process.lossyPeers.contains(link.address) {
-            let cause = "over 15 % of the packets between \(pair) are lost"
-            found.append(Problem(.packetLoss, pair, .warning, cause, remedy: "check their network"))
+            let cause = "over 15 % of the packets to \(name) are lost"
+            found.append(Problem(.packetLoss, name, .warning, cause, remedy: "check the network"))
         }
         func add(
             _ kind: Problem.Kind, _ severity: Problem.Severity, _ cause: String, remedy: String
@@ -171,7 +182,8 @@ struct Diagnosis {
             }
             return Problem(
                 .peerRefused, "\(sender) at \(own)", peer == nil ? .warning : .critical,
-                blocksRestart: peer != nil, "\(own) refuses \(peer?.title ?? sender) as a node",
+                blocksRestart: peer != nil, node: own,
+                "\(own) refuses \(peer?.title ?? sender) as a node",
                 remedy: remedy)
         }
     }
@@ -202,7 +214,11 @@ struct Diagnosis {
 
     private var store: [Problem] {
         let (cause, remedy): (String, String)
-        if process.isStoreFailing {
+        if process.isStoreFailing, process.isDiskFull {
+            (cause, remedy) = (
+                "cannot write its store, because its disk is full", "free some space"
+            )
+        } else if process.isStoreFailing {
             (cause, remedy) = ("cannot write its store", Self.seeLog)
         } else if process.isStoreHung || node.report.savingLag > Self.storeLagMax {
             (cause, remedy) = ("cannot write its store in time", "check whether its disk hangs")
@@ -252,7 +268,7 @@ struct Diagnosis {
             + process.ignoredFiles.filter { $0 != process.startObstacle?.file }.map {
                 Problem(
                     .fileIgnored, "\($0) of \(own)", .warning,
-                    blocksRestart: credentials.contains($0),
+                    blocksRestart: credentials.contains($0), node: own,
                     "\(own) cannot use a file of \($0), and keeps what it had", remedy: Self.seeLog)
             }
     }
@@ -275,15 +291,26 @@ struct Diagnosis {
         where end - now < min(Self.noticeSeconds, (end - start) / 5) {
             found.append(
                 Problem(
-                    .expiring, "\(kind) of \(own)", end < now ? .critical : .warning,
+                    .expiring, "\(kind) of \(own)", end < now ? .critical : .warning, node: own,
                     "\(subject) \(end < now ? "has expired" : "expires soon")", remedy: remedy))
         }
         if let day = process.nextACLEnd, day.start - now < Self.noticeSeconds {
             let remedy = "extend or remove it in auth.file"
             found.append(
-                Problem(.expiring, "ACL", .warning, "an ACL expires on \(day)", remedy: remedy))
+                Problem(
+                    .expiring, "ACL", .warning, node: "", "an ACL expires on \(day)", remedy: remedy
+                ))
         }
         return found
+    }
+
+    private var refusedWrites: [Problem] {
+        let apps = process.refusedApps.filter(node.isReadable)
+        let problem = Problem(
+            .writesRefused, "registry", .warning, node: "", apps: apps,
+            "the ACLs keep refusing the writes of some apps",
+            remedy: "give their programs a token that may write them; the log names the callers")
+        return apps.isEmpty ? [] : [problem]
     }
 
     // MARK: The apps

@@ -15,7 +15,7 @@ final class ProblemList: Sendable {
     }
 
     private struct Seen {
-        let since: Instant
+        let since: Moment
         /// The highest severity with which the problem is in the log.
         var logged: Problem.Severity?
     }
@@ -46,18 +46,22 @@ final class ProblemList: Sendable {
 
     func status(_ facts: NodeFacts) -> NodeStatus {
         var status = diagnose(facts)
-        let (seen, now) = (seen.withLock { $0 }, Clocks.now.monotonic)
-        status.problems = Self.listed(status.problems) { now - (seen[Key($0)]?.since ?? now) }
+        status.problems = Self.listed(status.problems, seen.withLock { $0 }, at: Clocks.now)
             .filter { $0.app.map(facts.isReadable) ?? true }
+        status.peerProblems = services.peerProblems.problems(isReadable: facts.isReadable)
         return status
     }
 
     /// A link is unsteady while its peer is unreachable too, which says enough.
-    private static func listed(_ all: [Problem], age: (Problem) -> TimeSpan) -> [Problem] {
+    private static func listed(_ all: [Problem], _ seen: [Key: Seen], at now: Moment) -> [Problem] {
         let unreachable = Set(all.filter { $0.kind == .peerUnreachable }.map(\.subject))
-        return all.filter {
-            age($0) >= $0.kind.grace
-                && !($0.kind == .peerUnsteady && unreachable.contains($0.subject))
+        return all.compactMap { found in
+            var problem = found
+            let since = seen[Key(problem)]?.since ?? now
+            problem.begin = since.wall
+            let isImplied = problem.kind == .peerUnsteady && unreachable.contains(problem.subject)
+            return now.monotonic - since.monotonic >= problem.kind.grace && !isImplied
+                ? problem : nil
         }
     }
 
@@ -66,6 +70,7 @@ final class ProblemList: Sendable {
             facts, name: name, version: Version.number, lastNames: names.withLock { $0 })
         let known = status.members.compactMap { peer in peer.name.map { (peer.entry.address, $0) } }
         names.withLock { $0 = Dictionary(known) { $1 } }
+        services.peerProblems.follow(status.members)
         status.problems = Diagnosis(node: facts, process: process, members: status.members).problems
         return status
     }
@@ -89,7 +94,9 @@ final class ProblemList: Sendable {
         facts.certificate = (tls?.value.certificate.validity).map { ($0.start, $0.end) }
         facts.nextCA = tls?.value.nextCA.map { ($0.start, $0.end) }
         facts.nextACLEnd = rights.nextEnd
-        facts.differences = services.shared.differences(at: facts.now.monotonic)
+        facts.ownDigests = services.shared.own
+        facts.peerDigests = services.shared.heard(at: facts.now.monotonic)
+        facts.refusedApps = services.rights.refusedWrites.persistent(at: facts.now.monotonic)
         facts.refusedSenders = services.audit.refusedSenders.recent(at: facts.now.monotonic)
         facts.lossyPeers = services.loss.lossyPeers(at: facts.now.monotonic)
         return facts
@@ -97,19 +104,21 @@ final class ProblemList: Sendable {
 
     /// A problem is logged when a second review finds it, so that a restart leaves no lines.
     private func review(_ facts: NodeFacts) {
-        let (all, now) = (diagnose(facts).problems, Clocks.now.monotonic)
+        let (all, now) = (diagnose(facts).problems, Clocks.now)
         let old = seen.withLock { $0 }
         var new = Dictionary(all.map { (Key($0), old[Key($0)] ?? Seen(since: now)) }) { $1 }
-        let begun = Self.listed(all) { now - (old[Key($0)]?.since ?? now) }
-            .filter { problem in
-                old[Key(problem)].map { $0.logged != .critical && $0.logged != problem.severity }
-                    ?? false
-            }
+        let listed = Self.listed(all, old, at: now)
+        let begun = listed.filter { problem in
+            old[Key(problem)].map { $0.logged != .critical && $0.logged != problem.severity }
+                ?? false
+        }
+        let told = listed.filter { !$0.kind.isOfApps }.map { API.Problem($0).text }.joined()
+        services.shared.tell(problems: told.isEmpty ? "" : SharedSettings.digest(of: told))
         for problem in begun.prefix(Self.linesMax) {
             new[Key(problem)]?.logged = problem.severity
             logger.log(
                 level: problem.severity == .critical ? .error : .warning,
-                "problem: \(Message.shown(problem.text))",
+                "problem: \(Message.shown(API.Problem(problem).text))",
                 metadata: ["kind": "\(problem.kind.rawValue)"])
         }
         for (key, entry) in old where entry.logged != nil && new[key] == nil {

@@ -4,18 +4,19 @@ internal import DiscoveryWire
 internal import Synchronization
 
 /// Compares the settings that must agree with those of the peers. Now and then, a call to a peer
-/// has a header with the caller's name and a digest of each group. Callable from any thread.
+/// has a header with the caller's name and a digest of each group, and one of the caller's
+/// problems. Callable from any thread.
 final class SharedSettings: Sendable {
     enum Group: String, CaseIterable {
         case acls, access, registry, schedules
 
-        /// Continues the names of two nodes.
-        var difference: String {
+        /// What the nodes differ in.
+        var subject: String {
             switch self {
-            case .acls: "have different ACLs"
-            case .access: "differ in tls.only, admin.tls, admin.auth or auth.trust_loopback"
-            case .registry: "have different values in [registry]"
-            case .schedules: "have different scheduler files"
+            case .acls: "the ACLs"
+            case .access: "tls.only, admin.tls, admin.auth or auth.trust_loopback"
+            case .registry: "the values of [registry]"
+            case .schedules: "the scheduler files"
             }
         }
 
@@ -30,8 +31,16 @@ final class SharedSettings: Sendable {
         let name: String
     }
 
+    /// What a node says of itself.
+    struct Digests: Equatable {
+        /// A later release may leave a group out.
+        var groups: [Group: String] = [:]
+        /// Empty if the node has no problem that its peers should show.
+        var problems = ""
+    }
+
     private struct Heard {
-        let digests: [String: String]
+        let digests: Digests
         let time: Instant
     }
 
@@ -51,9 +60,10 @@ final class SharedSettings: Sendable {
     private let id = String(UInt64.random(in: .min ... .max), radix: 16)
     private let registry: String
     private let access: Mutex<String>
+    private let problems = Mutex("")
     private let rights: Rights
     private let scheduler: FileWatcher<SchedulerFolder>?
-    private let heard = Mutex<[Peer: Heard]>([:])
+    private let peers = Mutex<[Peer: Heard]>([:])
 
     init(_ loaded: Configuration.Loaded, rights: Rights, scheduler: FileWatcher<SchedulerFolder>?) {
         let values = Self.registryKeys.map { key in
@@ -80,15 +90,20 @@ final class SharedSettings: Sendable {
         String(TokenDigest(of: Array(text.utf8)).description.suffix(12))
     }
 
-    /// In the order of `Group`.
-    var own: [String] {
+    func tell(problems digest: String) { problems.withLock { $0 = digest } }
+
+    var own: Digests {
         let schedules = String(scheduler?.status.digest ?? 0, radix: 16)
-        return [rights.digest, access.withLock { $0 }, registry, schedules]
+        let all = [rights.digest, access.withLock { $0 }, registry, schedules]
+        return Digests(
+            groups: Dictionary(uniqueKeysWithValues: zip(Group.allCases, all)),
+            problems: problems.withLock { $0 })
     }
 
-    func headerValue(of digests: [String]) -> String {
+    func headerValue(of digests: Digests) -> String {
         let sender = [("zone", node.zone), ("name", node.name), ("id", id)]
-        return FormText.join(sender + zip(Group.allCases, digests).map { ($0.rawValue, $1) })
+        let groups = Group.allCases.map { ($0.rawValue, digests.groups[$0] ?? "") }
+        return FormText.join(sender + groups + [("problems", digests.problems)])
     }
 
     /// The request must be from a node.
@@ -97,12 +112,14 @@ final class SharedSettings: Sendable {
             guard let value, value.count <= 2_048 else { return [] }
             return QueryText.pairs(value)
         }
-        let digests = Dictionary(pairs.map { ($0.name, $0.value) }) { $1 }
-        guard let zone = digests["zone"], let host = digests["name"], digests["id"] != id else {
+        let values = Dictionary(pairs.map { ($0.name, $0.value) }) { $1 }
+        guard let zone = values["zone"], let host = values["name"], values["id"] != id else {
             return
         }
         let name = Peer(zone: zone, name: host)
-        heard.withLock { all in
+        var digests = Digests(problems: values["problems"] ?? "")
+        for group in Group.allCases { digests.groups[group] = values[group.rawValue] }
+        peers.withLock { all in
             if all[name] == nil { all = all.filter { Self.isRecent($0.value, at: now) } }
             guard all.count < Self.peersMax || all[name] != nil else { return }
             all[name] = Heard(digests: digests, time: now)
@@ -114,10 +131,12 @@ final class SharedSettings: Sendable {
     }
 
     /// This node's own name is among the keys if another node uses it too.
-    func differences(at now: Instant) -> [Peer: [Group]] {
-        let own = Array(zip(Group.allCases, own))
-        return heard.withLock { $0 }.filter { Self.isRecent($0.value, at: now) }.mapValues { peer in
-            own.compactMap { peer.digests[$0.rawValue] ?? $1 == $1 ? nil : $0 }
-        }
+    func heard(at now: Instant) -> [Peer: Digests] {
+        peers.withLock { $0 }.filter { Self.isRecent($0.value, at: now) }.mapValues(\.digests)
     }
+}
+
+extension NodeStatus.Member {
+    /// Nil while the node's name is unknown.
+    var peer: SharedSettings.Peer? { name.map { .init(zone: entry.zone, name: $0) } }
 }

@@ -92,6 +92,7 @@ final class LoopDriver: LoopDelegate {
             if nextRefresh <= now.monotonic {
                 nextRefresh = StallWatch.nextBeat(after: now.monotonic)
                 caller?.refreshNames()
+                caller?.fetchProblems()
             }
         }
         gateway.resume(into: &turn.batch)

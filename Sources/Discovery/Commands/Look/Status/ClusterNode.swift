@@ -11,6 +11,8 @@ struct ClusterNode: Sendable {
     let version: String
     /// The address by which the other nodes know it.
     let advertised: String
+    /// The port that is open in place of the advertised one; empty if that is open itself.
+    var open = ""
     /// Where a command calls it. Nil if the node is not registered, or not with the command's
     /// scheme: a token that is meant for TLS is never sent without.
     var address: ServerAddress?
@@ -22,8 +24,9 @@ struct ClusterNode: Sendable {
     var isBilibili: Bool { version.isEmpty }
 
     /// As the nodes call it in their problems.
-    var title: String { name.isEmpty ? advertised : "\(name) (\(advertised))" }
-    var shownAddress: String { address?.description ?? advertised }
+    var title: String { name.isEmpty ? called : "\(name) (\(called))" }
+    var shownAddress: String { address?.description ?? called }
+    private var called: String { open.isEmpty ? advertised : open }
 
     var tree: JSONTree {
         .record([
@@ -47,9 +50,11 @@ struct ClusterNode: Sendable {
             let secure = instance.addrs.first { $0.hasPrefix("https://") }.flatMap {
                 ServerAddress(url: $0)
             }
+            let isOnlyTLS = instance.addrs.first?.hasPrefix("https://") == true
             return ClusterNode(
                 name: instance.key.hostname, zone: instance.key.zone, version: instance.version,
                 advertised: (plain ?? secure)?.description ?? "",
+                open: isOnlyTLS ? String(instance.addrs[0].dropFirst("https://".count)) : "",
                 address: response.node.isSecure ? secure : plain)
         }
     }

@@ -1,11 +1,8 @@
+internal import DiscoveryCore
 internal import DiscoveryWire
 
-/// A problem that nodes report, or that shows when a command compares them.
-struct ClusterProblem {
-    private(set) var body: API.Problem
-    /// The names of the nodes that report it.
-    private var reporters: [String] = []
-
+/// The problems that show only when a command compares the nodes.
+enum ClusterProblem {
     /// What only a comparison of the nodes shows. Each kind is critical, and forbids a restart.
     /// `make docs` reads the comments of the cases, as it does for `Problem.Kind`.
     enum Kind: String {
@@ -36,40 +33,23 @@ struct ClusterProblem {
         }
     }
 
-    init(_ kind: Kind, _ subject: String, _ cause: String, remedy: String) {
-        body = API.Problem(
-            Problem(.notReady, subject, .critical, blocksRestart: true, cause, remedy: remedy))
+    static func of(_ kind: Kind, _ subject: String, _ cause: String, remedy: String) -> API.Problem
+    {
+        let node = kind == .noResponse || kind == .membersDiffer ? subject : ""
+        var body = API.Problem(
+            Problem(
+                .notReady, subject, .critical, blocksRestart: true, node: node, cause,
+                remedy: remedy))
         (body.kind, body.ends) = (kind.rawValue, kind.ending)
+        return body
+    }
+}
+
+extension API.Problem {
+    var line: String {
+        text + (beginTimestamp.map { " (since \(LocalTime.text(WallTime($0))))" } ?? "")
     }
 
-    init(_ body: API.Problem, reportedBy node: String) { (self.body, reporters) = (body, [node]) }
-
-    private var isCritical: Bool { body.severity == Problem.Severity.critical.rawValue }
-
-    /// Has each problem once, as grave as any node sees it. The critical ones come first.
-    static func merged(_ all: [ClusterProblem]) -> [ClusterProblem] {
-        var (merged, places) = ([ClusterProblem](), [[String]: Int]())
-        for problem in all {
-            guard let place = places[[problem.body.kind, problem.body.subject]] else {
-                places[[problem.body.kind, problem.body.subject]] = merged.count
-                merged.append(problem)
-                continue
-            }
-            merged[place].reporters += problem.reporters
-            let blocksRestart = merged[place].body.blocksRestart || problem.body.blocksRestart
-            if problem.isCritical, !merged[place].isCritical { merged[place].body = problem.body }
-            merged[place].body.blocksRestart = blocksRestart
-        }
-        return merged.filter(\.isCritical) + merged.filter { !$0.isCritical }
-    }
-
-    /// Names the reporters, unless all nodes are, or only the node that the problem is about.
-    func line(among nodeCount: Int) -> String {
-        let isPlain =
-            reporters.isEmpty || reporters.count == nodeCount
-            || (reporters.count == 1 && body.subject.contains("\(reporters[0]) ("))
-        return body.text + (isPlain ? "" : " (seen by \(reporters.joined(separator: ", ")))")
-    }
-
-    var tree: JSONTree { body.tree.adding(["seen_by": .texts(reporters)]) }
+    /// Has `seen_by` even if only the command has seen the problem.
+    var listed: JSONTree { seenBy.isEmpty ? tree.adding(["seen_by": .list([])]) : tree }
 }

@@ -12,7 +12,7 @@ struct ClusterStatus {
     /// The registered nodes, and then those that only their peers know.
     private(set) var nodes: [ClusterNode]
     let registeredCount: Int
-    private(set) var problems: [ClusterProblem] = []
+    private(set) var problems: [API.Problem] = []
     /// The most problems that a node has left out of its list.
     private(set) var omittedCount = 0
     /// Whether a problem that forbids a restart may be among the omitted ones.
@@ -27,7 +27,7 @@ struct ClusterStatus {
         } catch {
             guard let (node, waiting) = Self.waitingNode(at: registry) else { throw error }
             (nodes, registeredCount) = ([node], 0)
-            problems = waiting.map { ClusterProblem($0, reportedBy: node.name) }
+            problems = waiting.map { $0.seen(by: node.name) }
             return
         }
         registeredCount = nodes.count
@@ -38,9 +38,28 @@ struct ClusterStatus {
         if let count, registeredCount < count {
             let cause = "\(registeredCount) of \(count) nodes are registered"
             problems.append(
-                ClusterProblem(.nodesMissing, "registry", cause, remedy: "start the others"))
+                ClusterProblem.of(.nodesMissing, "registry", cause, remedy: "start the others"))
         }
-        problems = ClusterProblem.merged(problems)
+        dropEffectsOfUnreachableNodes()
+        problems = API.Problem.joined(problems, among: registeredCount)
+    }
+
+    /// The command cannot reach such a node either, and the nodes then know different peers.
+    private mutating func dropEffectsOfUnreachableNodes() {
+        let kind = Problem.Kind.peerUnreachable.rawValue
+        let lost = Set(problems.filter { $0.kind == kind }.map(\.subject))
+        func isEffect(_ problem: API.Problem) -> Bool {
+            switch ClusterProblem.Kind(rawValue: problem.kind) {
+            case .noResponse: lost.contains(problem.subject)
+            case .membersDiffer: !lost.isEmpty
+            default: false
+            }
+        }
+        guard problems.contains(where: isEffect) else { return }
+        problems.removeAll(where: isEffect)
+        for index in problems.indices where problems[index].kind == kind {
+            problems[index].blocksRestart = true
+        }
     }
 
     private mutating func take(_ report: Report, of index: Int) {
@@ -49,16 +68,16 @@ struct ClusterStatus {
         case .failure(let failure):
             let cause = "\(node.title) does not answer this command (\(failure))"
             let remedy = "check the node and the way to it"
-            problems.append(ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
+            problems.append(ClusterProblem.of(.noResponse, node.title, cause, remedy: remedy))
         case .success(let (status, known)):
             if let other = status.nodes.first?.name, other != node.name {
                 let cause = "\(other) responds at the address of \(node.name)"
                 let remedy = "name the nodes themselves in --server, and no proxy"
                 return problems.append(
-                    ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
+                    ClusterProblem.of(.noResponse, node.title, cause, remedy: remedy))
             }
             nodes[index].responds = true
-            problems += status.problems.map { ClusterProblem($0, reportedBy: node.name) }
+            problems += status.problems.map { $0.seen(by: node.name) }
             omittedCount = max(omittedCount, status.moreProblems)
             if status.moreBlocking ?? 0 > 0 { mayOmitObstacle = true }
             if status.isLimited { isLimited = true }
@@ -66,7 +85,7 @@ struct ClusterStatus {
             guard let known, known != registeredCount else { return }
             let cause = "\(node.title) knows \(known) nodes instead of \(registeredCount)"
             problems.append(
-                ClusterProblem(.membersDiffer, node.title, cause, remedy: "wait for it"))
+                ClusterProblem.of(.membersDiffer, node.title, cause, remedy: "wait for it"))
         }
     }
 
@@ -78,12 +97,13 @@ struct ClusterStatus {
         // The seed of a bilibili zone may be a load balancer.
         if peer.isBilibili, peer.isReachable { return }
         let node = ClusterNode(
-            name: peer.name ?? "", zone: peer.zone, version: peer.version, advertised: peer.address)
+            name: peer.name ?? "", zone: peer.zone, version: peer.version, advertised: peer.address,
+            open: peer.openAddress)
         nodes.append(node)
         guard peer.isReachable else { return }
         let cause = "\(node.title) was not asked, because it is not registered"
         let remedy = "wait for it, or give each node its own env.host"
-        problems.append(ClusterProblem(.noResponse, node.title, cause, remedy: remedy))
+        problems.append(ClusterProblem.of(.noResponse, node.title, cause, remedy: remedy))
     }
 
     /// A node that waits with an old store lists no nodes, but tells its own problems.
@@ -98,7 +118,7 @@ struct ClusterStatus {
             else { return nil }
             let node = ClusterNode(
                 name: own.name ?? "", zone: own.zone, version: own.version, advertised: own.address,
-                address: response.node, responds: true)
+                open: own.openAddress, address: response.node, responds: true)
             return (node, status.problems)
         } catch {
             return nil

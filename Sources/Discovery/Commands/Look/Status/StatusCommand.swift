@@ -33,7 +33,7 @@ struct StatusCommand: ClientCommand {
             try format.show(
                 .record([
                     "nodes": .list(status.nodes.map(\.tree)),
-                    "problems": .list(status.problems.map(\.tree)),
+                    "problems": .list(status.problems.map(\.listed)),
                     "more_problems": .count(status.omittedCount),
                     "limited": .boolean(status.isLimited),
                 ]))
@@ -52,8 +52,7 @@ struct StatusCommand: ClientCommand {
                 node.responds ? "yes" : "no", node.responds ? "\(node.lagMilliseconds) ms" : "-")
         }
         var lines = status.problems.flatMap {
-            ["\($0.body.severity): \($0.line(among: status.registeredCount))"]
-                + ($0.body.ends.isEmpty ? [] : ["  It ends when \($0.body.ends)."])
+            ["\($0.severity): \($0.line)"] + ($0.ends.isEmpty ? [] : ["  It ends when \($0.ends)."])
         }
         if status.omittedCount > 0 { lines.append("and at least \(status.omittedCount) more") }
         if status.isLimited {

@@ -15,7 +15,8 @@ package struct NodeStatus: Sendable {
         /// How sentences call the node.
         /// A node has no address until it has joined.
         package var title: String {
-            name.map { entry.address.isEmpty ? $0 : "\($0) (\(entry.address))" } ?? entry.address
+            name.map { entry.address.isEmpty ? $0 : "\($0) (\(entry.openAddress))" }
+                ?? entry.openAddress
         }
     }
 
@@ -26,6 +27,7 @@ package struct NodeStatus: Sendable {
     package let members: [Member]
     /// The critical ones come first.
     package var problems: [Problem] = []
+    package var peerProblems: [API.Problem] = []
     package var usage: API.Usage?
     private let isFilling: Bool
     private let isLimited: Bool
@@ -38,7 +40,8 @@ package struct NodeStatus: Sendable {
         (isFilling, isLimited) = (!facts.holdsAll, facts.isLimited)
         var registered: [Substring: Instance] = [:]
         for instance in facts.registered {
-            let url = String(decoding: instance.content.unpacked.addrs.first ?? [], as: UTF8.self)
+            let urls = instance.content.unpacked.addrs.map { String(decoding: $0, as: UTF8.self) }
+            guard let url = urls.first(where: { $0.hasPrefix("http://") }) else { continue }
             registered[url.trimmingPrefix("http://").prefix { $0 != "/" && $0 != "," }] = instance
         }
         let links = Dictionary(facts.report.peers.map { ($0.address, $0) }) { $1 }
@@ -61,10 +64,19 @@ package struct NodeStatus: Sendable {
         let ranked = blocking + problems.indices.filter { !problems[$0].blocksRestart }
         var body = API.Status()
         (body.isFilling, body.isLimited, body.usage) = (isFilling, isLimited, usage)
-        body.nodes = members.map(\.body)
+        (body.nodes, body.peerProblems) = (members.map(\.body), peerProblems)
         body.problems = ranked.prefix(Self.problemsMax).sorted().map { API.Problem(problems[$0]) }
         body.moreProblems = problems.count - body.problems.count
         if body.moreProblems > 0 { body.moreBlocking = max(0, blocking.count - Self.problemsMax) }
+        return body
+    }
+
+    /// The body with the peers' problems among the node's own.
+    package var joinedBody: API.Status {
+        var body = body
+        let own = body.problems.map { $0.isOfApps ? $0 : $0.seen(by: members[0].name ?? "") }
+        body.problems = API.Problem.joined(own + peerProblems, among: members.count)
+        body.peerProblems = []
         return body
     }
 
@@ -76,6 +88,7 @@ extension NodeStatus.Member {
         var body = API.Member()
         body.name = name
         body.address = entry.address
+        if entry.openAddress != entry.address { body.openAddress = entry.openAddress }
         body.zone = entry.zone
         body.version = version
         body.isReachable = isReachable

@@ -88,15 +88,20 @@ package struct Problem: Equatable, Sendable {
         /// - Forbids a restart: except for a scheduler file
         /// - Remedy: Correct the file. The log has the error.
         case fileIgnored = "file_ignored"
-        /// Two nodes differ in their ACLs, scheduler files, security settings or keys of
+        /// Nodes differ in their ACLs, scheduler files, security settings or keys of
         /// `[registry]`.
         /// - Severity: critical for ACLs, otherwise warning
-        /// - Remedy: Give both nodes the same files.
+        /// - Remedy: Give all nodes the same files.
         case settingsDiffer = "settings_differ"
-        /// An ACL, the certificate or a CA expires within 14 days.
+        /// An ACL, the certificate or a CA expires within 14 days, or for a short-lived
+        /// certificate within a fifth of its lifetime.
         /// - Severity: warning, or critical after the expiry
         /// - Remedy: Renew or remove it.
         case expiring
+        /// For 10 s or more, the ACLs have kept refusing the writes of an app.
+        /// - Severity: warning
+        /// - Remedy: Give the app's programs a token that may write it. The log names the callers.
+        case writesRefused = "writes_refused"
         /// Self-preservation has paused evictions.
         /// - Severity: critical
         /// - Remedy: Check whether a rack or a link is down.
@@ -171,8 +176,9 @@ package struct Problem: Equatable, Sendable {
             case .storeWaiting: "a seed that is in service responds, or all seeds do"
             case .storeSetAside: "you delete or restore the file"
             case .cannotStart, .fileIgnored: "the node can use the file"
-            case .settingsDiffer: "both nodes run with the same settings"
+            case .settingsDiffer: "all nodes run with the same settings"
             case .expiring: "the node has read the renewed file"
+            case .writesRefused: "no such write has been refused for 2 minutes"
             case .evictionsPaused: "enough instances send heartbeats again, or are removed"
             case .massTimeout: "most machines of the zone respond again"
             case .appDown:
@@ -201,14 +207,22 @@ package struct Problem: Equatable, Sendable {
     /// The app that a reader needs the right to read.
     package let app: AppKey?
 
+    /// The node that the cause names. Causes that differ only in this name are said once.
+    package let node: String
+    /// Examples that follow the cause. A reader gets those that it may read.
+    package var apps: [AppKey]
+    /// When the node first saw the problem.
+    package var begin: WallTime?
+
+    /// `node`: nil if it is the subject.
     package init(
         _ kind: Kind, _ subject: String, _ severity: Severity, blocksRestart: Bool = false,
-        app: AppKey? = nil, _ cause: String, remedy: String
+        app: AppKey? = nil, node: String? = nil, apps: [AppKey] = [], _ cause: String,
+        remedy: String
     ) {
         (self.kind, self.subject, self.severity) = (kind, subject, severity)
         (self.cause, self.remedy) = (cause, remedy)
         (self.blocksRestart, self.app) = (blocksRestart, app)
+        (self.node, self.apps) = (node ?? (kind.isOfApps ? "" : subject), apps)
     }
-
-    package var text: String { "\(cause): \(remedy)" }
 }

@@ -36,6 +36,8 @@ extension API {
         package var moreProblems = 0
         /// The responding node comes first.
         package var nodes: [Member] = []
+        /// What the reachable peers have said of nodes, each with `seenBy`.
+        package var peerProblems: [Problem] = []
         package var problems: [Problem] = []
         /// Nil at a node of release 2.0.
         package var usage: Usage?
@@ -48,6 +50,7 @@ extension API {
             member("more_blocking", &moreBlocking, .sparse)
             member("more_problems", &moreProblems)
             member("nodes", &nodes)
+            member("peer_problems", &peerProblems, .sparse)
             member("problems", &problems)
             member("usage", &usage, .sparse)
         }
@@ -86,6 +89,8 @@ extension API {
         package var divergent: Int?
         package var lagMilliseconds: Int64?
         package var name: String?
+        /// Where the node is called, if that is not `address`; see `DialedPort`.
+        package var openAddress = ""
         package var isReachable = false
         package var version = ""
         package var writesQueued: Int?
@@ -99,6 +104,7 @@ extension API {
             member("divergent", &divergent, .sparse)
             member("lag_milliseconds", &lagMilliseconds, .sparse)
             member("name", &name, .optional)
+            member("open_address", &openAddress, .sparse)
             member("reachable", &isReachable)
             member("version", &version)
             member("writes_queued", &writesQueued, .sparse)
@@ -108,12 +114,18 @@ extension API {
 
     package struct Problem: JSONRecord {
         package var app: AppName?
+        /// See `DiscoveryWire.Problem` for this and for `node`.
+        package var apps: [AppName] = []
+        package var beginTimestamp: Int64?
         package var blocksRestart = false
         /// The two parts of `text`, and when the problem ends.
         package var cause = ""
         package var remedy = ""
         package var ends = ""
         package var kind = ""
+        package var node = ""
+        /// The names of the nodes that report the problem; empty in a node's own list.
+        package var seenBy: [String] = []
         package var severity = ""
         package var subject = ""
         package var text = ""
@@ -122,11 +134,15 @@ extension API {
 
         package mutating func map(_ member: inout JSONMembers) {
             member("app", &app, .sparse)
+            member("apps", &apps, .sparse)
+            member("begin_timestamp", &beginTimestamp, .sparse)
             member("blocks_restart", &blocksRestart)
             member("cause", &cause, .sparse)
             member("ends", &ends, .sparse)
             member("kind", &kind)
+            member("node", &node, .sparse)
             member("remedy", &remedy, .sparse)
+            member("seen_by", &seenBy, .sparse)
             member("severity", &severity)
             member("subject", &subject)
             member("text", &text)
@@ -136,7 +152,7 @@ extension API {
 
 extension API.Node {
     init(_ entry: NodeEntry) {
-        address = entry.address
+        address = entry.openAddress
         status = entry.status
         zone = entry.zone
         isRefusing = entry.isRefusing
@@ -151,6 +167,8 @@ extension API.Problem {
         kind = problem.kind.rawValue
         severity = problem.severity.rawValue
         subject = problem.subject
-        text = problem.text
+        (node, beginTimestamp) = (problem.node, problem.begin?.nanoseconds)
+        apps = problem.apps.prefix(Self.appsMax).map(API.AppName.init)
+        compose()
     }
 }

@@ -37,6 +37,15 @@ package enum PeerReplyReader {
         }
     }
 
+    /// The data of the route `status`; empty if the response is anything else.
+    package static func status(in body: [UInt8]) -> API.Status {
+        do {
+            return try API.Status(json: JSONOutline(body, depth: 1)["data"]?.tree ?? .null)
+        } catch {
+            return API.Status()
+        }
+    }
+
     /// 400 and 413 mean that the request itself is refused. With any other status the node cannot
     /// answer now, or something else has answered.
     private static func outcome(ofStatus status: Int) -> PeerAnswer.Outcome {

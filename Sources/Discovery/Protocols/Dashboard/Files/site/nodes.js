@@ -5,8 +5,8 @@ import { table } from "./lists.js";
 import { badge, duration, h, many, mark, number } from "./parts.js";
 
 /** @typedef {{name?: string, address: string, zone: string, version: string, reachable: boolean,
- *     bilibili: boolean, writes_queued?: number, lag_milliseconds?: number, divergent?: number}}
- *     Member */
+ *     bilibili: boolean, writes_queued?: number, lag_milliseconds?: number, divergent?: number,
+ *     open_address?: string}} Member */
 
 /** @type {(peer: Member) => string} */
 function lag(peer) {
@@ -25,7 +25,7 @@ function differences(peer) {
 const row = (node, index) =>
     h("tr", { "data-key": node.address, class: node.reachable ? null : "broken" },
         h("th", { scope: "row" }, breakable(node.name ?? "not registered"),
-            h("small", { class: "reason address" }, node.address),
+            h("small", { class: "reason address" }, node.open_address ?? node.address),
             h("small", { class: "reason narrow" }, node.zone)),
         h("td", { class: "wide" }, node.zone),
         h("td", null, node.bilibili ? "bilibili" : node.version),

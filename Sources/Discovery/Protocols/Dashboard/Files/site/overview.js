@@ -10,7 +10,7 @@ import { badge, h, many, mark, number } from "./parts.js";
 /** @typedef {import("./lists.js").Counts} Counts */
 /** @typedef {import("./nodes.js").Member} Member */
 /** @typedef {{kind: string, subject: string, severity: string, cause: string, remedy: string,
- *     ends: string, app?: {env: string, appid: string}}} Problem */
+ *     ends: string, begin_timestamp?: number, app?: {env: string, appid: string}}} Problem */
 /** @typedef {{name: string, counts?: Counts, ages?: number[]}} Zone */
 /** @typedef {{env: string, showsAllApps: boolean, apps: number, counts: Counts, zones: Zone[],
  *     status: {nodes: Member[], problems: Problem[], more_problems: number},
@@ -24,10 +24,11 @@ const problemsMax = 6;
 const explainedByApp = ["app_down", "app_degraded"];
 
 /** @type {(problem: Problem) => unknown[]} */
-const problemText = ({ kind, app, cause, remedy, ends }) => [
+const problemText = ({ kind, app, cause, remedy, ends, begin_timestamp: begin }) => [
     app ? h("a", { class: "name", href: toApp(app.appid, { env: app.env }) }, cause) : cause,
     !explainedByApp.includes(kind) && `: ${remedy}`,
-    h("small", { class: "reason" }, `It ends when ${ends}.`),
+    h("small", { class: "reason" }, begin && `Since ${new Date(begin / 1e6).toLocaleString()}. `,
+        `It ends when ${ends}.`),
 ];
 
 /** @type {(status: Overview["status"]) => unknown[]} */
