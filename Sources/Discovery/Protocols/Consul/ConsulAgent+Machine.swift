@@ -9,7 +9,9 @@ extension ConsulAgent {
         return try changeMachine(beginsMaintenance: reason != nil) { machine throws(Rejection) in
             guard let reason else { return try machine.remove(id) }
             let check = FixedCheck(id: id, name: "Node Maintenance Mode", notes: reason)
-            return try machine.set(check: id, on: caller.node) { $0 = ConsulChecks(fixed: check) }
+            return try machine.set(check: id, on: caller.node) {
+                $0 = ConsulCheckRules(fixed: check)
+            }
         }
     }
 

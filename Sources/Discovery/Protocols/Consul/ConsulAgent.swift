@@ -79,7 +79,7 @@ struct ConsulAgent {
             .service(id), .register(address: address), namespace: service.namespace)
         let replacesChecks = try query.flag("replace-existing-checks")
         let decoded = Decoded.lookup(.id(asked)) { found, _ throws(Rejection) in
-            var checks = found.instance.map(ConsulChecks.init) ?? ConsulChecks()
+            var checks = found.instance.map(ConsulCheckRules.init) ?? ConsulCheckRules()
             if replacesChecks {
                 checks.all.removeAll { old in !service.checks.contains { $0.id == old.id } }
                 checks.fixed = []
@@ -97,7 +97,7 @@ struct ConsulAgent {
                 && (former + found.elsewhere).contains { $0.actions.maintenance != nil }
             return .operation(.register(registration))
         }
-        guard let warning = ConsulChecks.warning(about: service.checks) else { return decoded }
+        guard let warning = ConsulCheckRules.warning(about: service.checks) else { return decoded }
         return .logging("a likely mistake in the service \(Message.quote(id)): \(warning)", decoded)
     }
 
@@ -194,10 +194,10 @@ struct ConsulAgent {
     ) -> Decoded {
         let renewal = renewal(asked, instance, &batch)
         let renewed = Decoded.operation(.renew(renewal))
-        if report == .passing, instance.content.value(for: ConsulChecks.reportsKey) == nil {
+        if report == .passing, instance.content.value(for: ConsulCheckRules.reportsKey) == nil {
             return renewed
         }
-        var checks = ConsulChecks(of: instance)
+        var checks = ConsulCheckRules(of: instance)
         guard
             let index = checks.all.firstIndex(where: { $0.position == renewal.check.map(Int.init) })
         else { return renewed }
@@ -234,7 +234,7 @@ struct ConsulAgent {
             .service(service), to: .update,
             orElse: Self.missed(500, "ServiceID \"\(Message.quote(service))\" does not exist")
         ) { instance, _, _ throws(Rejection) in
-            var checks = ConsulChecks(of: instance)
+            var checks = ConsulCheckRules(of: instance)
             checks.add(check)
             return .operation(.register(try checks.amendment(of: instance, context)))
         }
@@ -248,7 +248,7 @@ struct ConsulAgent {
         }
         let removal: Step = { instance, _, _ throws(Rejection) in
             if instance.key.isOfMachine { return .writes(.cancel(instance.key), then: []) }
-            var checks = ConsulChecks(of: instance)
+            var checks = ConsulCheckRules(of: instance)
             checks.remove(id)
             return .operation(.register(try checks.amendment(of: instance, context)))
         }

@@ -117,7 +117,7 @@ struct ConsulCatalog {
         if let sent { changed[sent.record.id] = sent }
         return try ids.sorted().map { id throws(Rejection) in
             let held = machine.service(id)
-            var all = held.map(ConsulChecks.init) ?? ConsulChecks()
+            var all = held.map(ConsulCheckRules.init) ?? ConsulCheckRules()
             for (check, _) in byService[id] ?? [] { try all.add(check) }
             if let service = changed[id] {
                 return .register(try registration(of: service, all, replacing: held))
@@ -131,7 +131,7 @@ struct ConsulCatalog {
     /// A service that its agent has registered stays that agent's: its checks go on as they are,
     /// and only its tags, meta and weights can change here.
     private func registration(
-        of sent: ConsulService, _ checks: ConsulChecks, replacing held: Instance?
+        of sent: ConsulService, _ checks: ConsulCheckRules, replacing held: Instance?
     ) throws(Rejection) -> Registration {
         var service = sent
         if let held, let record = ConsulRecord.of(held), record.node?.isExternal != true {
@@ -181,7 +181,7 @@ struct ConsulCatalog {
         throws(Rejection) -> Write
     {
         for instance in machine.instances {
-            var checks = ConsulChecks(of: instance)
+            var checks = ConsulCheckRules(of: instance)
             guard checks.remove(id) else { continue }
             if instance.key.isOfMachine { return .cancel(instance.key) }
             return .register(try checks.amendment(of: instance, context))

@@ -18,13 +18,13 @@ package enum ConsulCopy {
         let ranked = [Health.State.critical, .warning, .passing].flatMap { state in
             all.filter { $0.status == state.name }
         }
-        var checks = ConsulChecks()
+        var checks = ConsulCheckRules()
         checks.fixed = Array(ranked.prefix(checksMax))
         let parts = service.parts
         return ForeignRecord(
             app: entry["Service"]["Service"].text, hostname: "\(service.record.id)@\(node.name)",
             status: checks.status, version: parts.version, addresses: parts.addrs,
-            metadata: parts.metadata + [.init(ConsulChecks.fixedKey, json: checks.fixed)])
+            metadata: parts.metadata + [.init(ConsulCheckRules.fixedKey, json: checks.fixed)])
     }
 
     private static func node(_ tree: JSONTree) -> ConsulNode {

@@ -80,7 +80,7 @@ extension ConsulEntry {
             (service.id, service.name, service.tags) = (Self.ownName, Self.ownName, [])
             (hasAgent, node.meta) = (true, exchange(&service.meta, with: [:]))
         } else {
-            checks = ListedCheck.all(of: instance, ConsulChecks(of: instance), service: service)
+            checks = ListedCheck.all(of: instance, ConsulCheckRules(of: instance), service: service)
             guard instance.key.isOfCopy else { return }
             (isCopy, machineChecks) = (true, checks.filter(\.isOfMachine))
             checks.removeAll(where: \.isOfMachine)

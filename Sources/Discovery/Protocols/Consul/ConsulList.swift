@@ -185,7 +185,7 @@ struct ConsulList: ResponseEncoder, ListForm {
         guard !isForPeer, instance.hasEntry, hasTags(instance) else { return false }
         return instance.availability.causes.allSatisfy { cause in
             switch cause {
-            case .client: ConsulChecks(of: instance).status == .waiting
+            case .client: ConsulCheckRules(of: instance).status == .waiting
             case .maintenance, .crash, .check, .machine: true
             case .drain, .evacuation, .split, .override, .superseded: false
             }

@@ -16,7 +16,7 @@ package struct ConsulListing: Sendable {
         let mayWarn =
             instance.conditions.health?.state == .warning
             || instance.conditions.machine != nil
-            || [ConsulChecks.reportsKey, ConsulChecks.fixedKey].contains {
+            || [ConsulCheckRules.reportsKey, ConsulCheckRules.fixedKey].contains {
                 content.value(for: $0) != nil
             }
         let warns = mayWarn && ConsulEntry(instance)?.isPassing == false

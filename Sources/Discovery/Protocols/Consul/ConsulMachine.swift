@@ -58,16 +58,17 @@ struct ConsulMachine {
     }
 
     func describe(_ node: ConsulNode) throws(Rejection) -> Write {
-        try record("", ConsulChecks(), node)
+        try record("", ConsulCheckRules(), node)
     }
 
     /// `change` adds the check to what the machine has under its ID.
     func set(
         check id: String, on node: ConsulNode,
-        _ change: (inout ConsulChecks) throws(Rejection) -> Void
+        _ change: (inout ConsulCheckRules) throws(Rejection) -> Void
     ) throws(Rejection) -> Write {
         let key = try key(id)
-        var checks = instances.first { $0.key == key }.map(ConsulChecks.init) ?? ConsulChecks()
+        var checks =
+            instances.first { $0.key == key }.map(ConsulCheckRules.init) ?? ConsulCheckRules()
         try change(&checks)
         return try record(id, checks, node.reference)
     }
@@ -90,7 +91,7 @@ struct ConsulMachine {
         return key
     }
 
-    private func record(_ checkID: String, _ checks: ConsulChecks, _ node: ConsulNode)
+    private func record(_ checkID: String, _ checks: ConsulCheckRules, _ node: ConsulNode)
         throws(Rejection) -> Write
     {
         let metadata: [InstanceContent.Entry] =

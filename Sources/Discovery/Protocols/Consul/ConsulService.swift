@@ -207,7 +207,7 @@ struct ConsulService {
         return Array("\(start)@\(String(ByteHash.common.wide(whole.span), radix: 16))".utf8)
     }
 
-    /// All but what `ConsulChecks` adds.
+    /// All but what `ConsulCheckRules` adds.
     var parts: ConsulParts {
         let version =
             meta["version"]

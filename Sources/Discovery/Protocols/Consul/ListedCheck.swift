@@ -82,12 +82,12 @@ struct ListedCheck {
 
     /// The checks of a machine record; none for a description.
     static func all(ofRecord record: Instance) -> [ListedCheck] {
-        all(of: record, ConsulChecks(of: record), service: nil)
+        all(of: record, ConsulCheckRules(of: record), service: nil)
     }
 
     /// One check stands for all those of an instance that another protocol has registered, and for
     /// crash detection.
-    static func all(of instance: Instance, _ own: ConsulChecks, service: ConsulEntry.Service?)
+    static func all(of instance: Instance, _ own: ConsulCheckRules, service: ConsulEntry.Service?)
         -> [ListedCheck]
     {
         let (health, id) = (instance.conditions.health, service?.id ?? "")

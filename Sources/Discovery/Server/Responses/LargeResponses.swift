@@ -13,20 +13,20 @@ final class LargeResponses: Sendable {
     typealias Sink = @Sendable (EncodedResponse?, Ticket) -> Void
 
     /// For lists over `quickBytesMax`. One app takes some hundred milliseconds at most.
-    private let largeApps: EncodingLine
+    private let largeApps: EncodingQueue
     /// For smaller lists, and for the instance in the response to a heartbeat.
-    private let smallApps: EncodingLine
+    private let smallApps: EncodingQueue
     /// For the replication protocol, whose responses are compressed here.
-    private let peers: EncodingLine
+    private let peers: EncodingQueue
     /// For `status` and the other reads of operators, who need them most while a node is busy.
-    private let reports: EncodingLine
+    private let reports: EncodingQueue
     /// For snapshots. A million instances take seconds.
-    private let everything: EncodingLine
+    private let everything: EncodingQueue
     /// For the dashboard, so that neither it nor the readers of everything wait for the other.
-    private let inspections: EncodingLine
+    private let inspections: EncodingQueue
     /// A catalog may take seconds, which neither consumers of single apps must wait for, nor the
     /// readers of a catalog that has changed little.
-    private let catalogs: EncodingLine
+    private let catalogs: EncodingQueue
     /// Instances of so many bytes take some ten milliseconds.
     static let quickBytesMax = 256 * 1024
     /// For jobs that keep much in memory, in bytes. A waiting job is in no other budget.
@@ -53,14 +53,14 @@ final class LargeResponses: Sendable {
         renewalJobs = WaitingRoom(for: "large answers", size: memory.bytesMax / 8)
         // Beside a busy thread, `background` gets a tenth of the core and `utility` four tenths.
         // Consumers route by lists and catalogs: while those wait, removed instances get calls.
-        largeApps = EncodingLine("discovery.large-apps", .utility, target, memory, sink)
-        smallApps = EncodingLine("discovery.small-apps", .utility, target, memory, sink)
-        peers = EncodingLine("discovery.peers", .utility, target, memory, sink)
-        reports = EncodingLine("discovery.reports", .utility, target, memory, sink)
-        catalogs = EncodingLine(
+        largeApps = EncodingQueue("discovery.large-apps", .utility, target, memory, sink)
+        smallApps = EncodingQueue("discovery.small-apps", .utility, target, memory, sink)
+        peers = EncodingQueue("discovery.peers", .utility, target, memory, sink)
+        reports = EncodingQueue("discovery.reports", .utility, target, memory, sink)
+        catalogs = EncodingQueue(
             "discovery.catalogs", .utility, target, memory, sink, quickBytesMax: Self.quickBytesMax)
-        everything = EncodingLine("discovery.everything", .background, target, memory, sink)
-        inspections = EncodingLine("discovery.inspections", .background, target, memory, sink)
+        everything = EncodingQueue("discovery.everything", .background, target, memory, sink)
+        inspections = EncodingQueue("discovery.inspections", .background, target, memory, sink)
     }
 
     /// Throws if there is no room for the job. Callable from any thread.
@@ -81,7 +81,7 @@ final class LargeResponses: Sendable {
         line.add(outcome, subject.encoder, gzip: subject.gzip, ticket, from: .unspecified) { nil }
     }
 
-    private func line(for outcome: Outcome) -> EncodingLine {
+    private func line(for outcome: Outcome) -> EncodingQueue {
         switch outcome {
         case .apps: outcome.byteCount > Self.quickBytesMax ? largeApps : smallApps
         case .renewed, .senderIsOlder, .senderIsNewer, .nodes: smallApps

@@ -6,7 +6,7 @@ internal import DiscoveryWire
 ///
 /// The node runs the checks as declared ones. What the client itself reports as critical gives the
 /// instance status 2, which every node and protocol understands.
-struct ConsulChecks {
+struct ConsulCheckRules {
     var all: [ConsulCheck] = []
     var fixed: [FixedCheck] = []
 

@@ -1,6 +1,6 @@
 /// Finds the apps whose names end with a dot and a given name, in any case. DNS must not deny
 /// `hello` while `demo.hello` exists.
-struct Suffixes {
+struct AppSuffixIndex {
     /// Longer suffixes are not found. The limit bounds what one app costs here.
     private static let labelsMax = 8
 

@@ -8,7 +8,7 @@ internal import Synchronization
 ///
 /// A job begins in the quick lane. If the line has a limit for that, a job that would pass it
 /// moves to the slow lane, which has a thread of its own.
-final class EncodingLine: Sendable {
+final class EncodingQueue: Sendable {
     /// A job is admitted by its size, so a list that has doubled gets a job of its own.
     private struct Subject: Hashable {
         let response: ResponseSubject
