@@ -77,6 +77,7 @@ def test_one_broken_app_fires_one_alert_with_its_name(
         series |= {
             f'up{{job="discovery",instance="{node}"}}': 1,
             f'discovery_problems{{kind="{problem}",severity="critical",instance="{node}"}}': 1,
+            f'discovery_apps_unlisted{{instance="{node}"}}': 0,
             f'discovery_instances_critical{{instance="{node}"}}': 4,
             f'discovery_app_instances{{{app},state="serving"}}': serving,
             f'discovery_app_instances{{{app},state="failing"}}': 4,
@@ -95,12 +96,25 @@ def test_the_end_of_a_load_test_is_no_loss_of_instances(tmp_path, env, fires):
 
 @pytest.mark.parametrize("alert, series, sound, broken", [
     ("DiscoveryNoTargets", 'up{job="discovery",', "1+0x20", "1 1 stale"),
-    ("DiscoveryAppsNotScraped", 'up{job="discovery-apps",', "1+0x20", "0+0x20"),
     ("DiscoveryAppEmpty", 'discovery_app_instances{state="serving",', "3+0x20", "0+0x20"),
     ("DiscoveryImportStale", "discovery_import_age_seconds{", "30+0x20", "0+60x20"),
     ("DiscoveryImportStale", "discovery_import_age_seconds{", "30+0x20", "30 30")])
 def test_a_sound_cluster_hides_no_fault_of_another(tmp_path, alert, series, sound, broken):
     judge(tmp_path, alert, {series + 'cluster="a"}': sound, series + 'cluster="b"}': broken}, True)
+
+
+@pytest.mark.parametrize("cluster, fires", [("a", False), ("b", True)])
+def test_a_cluster_whose_apps_no_job_scrapes_raises_an_alert(tmp_path, cluster, fires):
+    judge(tmp_path, "DiscoveryAppsNotScraped", {
+        'up{job="discovery",cluster="a"}': "1+0x20",
+        f'discovery_apps_unlisted{{cluster="{cluster}"}}': "0+0x20"}, fires)
+
+
+@pytest.mark.parametrize("missed, fires", [(0, True), (1, False)])
+def test_a_node_without_metrics_is_down_unless_its_peers_report_it(tmp_path, missed, fires):
+    judge(tmp_path, "DiscoveryDown", {
+        'up{job="discovery",instance="1"}': "0+0x20",
+        'discovery_problems{kind="peer_unreachable",instance="2"}': f"{missed}+0x20"}, fires)
 
 
 @pytest.mark.parametrize("cluster, fires", [("a", True), ("b", False)])
@@ -117,14 +131,27 @@ def test_no_rule_aggregates_over_clusters():
     assert groupings and all(groupings)
 
 
+def jobs_of_manual(form):
+    """A ServiceMonitor's endpoints become jobs whose targets have one label `job`."""
+    page = (ROOT / "docs/guides/monitoring.md").read_text()
+    plain, monitor = (yaml.safe_load(each.split("```")[0]) for each in page.split("```yaml")[1:3])
+    if form == "jobs":
+        return plain["scrape_configs"]
+    return [{"job_name": each["path"], "metrics_path": each["path"],
+             "honor_labels": each["honorLabels"],
+             "relabel_configs": [{"target_label": "job", "replacement": "discovery"},
+                                 {"target_label": "endpoint", "replacement": each["port"]}]}
+            for each in monitor["spec"]["endpoints"]]
+
+
 @pytest.mark.needs("prometheus")
-def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs):
+@pytest.mark.parametrize("form", ["jobs", "ServiceMonitor"])
+def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs, form):
     admin = free_address()
     node = Node(programs, "", "--admin", admin).start()
-    page = (ROOT / "docs/guides/monitoring.md").read_text()
-    settings = yaml.safe_load(page.split("```yaml")[1].split("```")[0])
+    settings = {"scrape_configs": jobs_of_manual(form)}
     for job in settings["scrape_configs"]:
-        job["static_configs"] = [{"targets": [admin]}]
+        job["static_configs"] = [{"targets": [admin], "labels": {"env": "production"}}]
     settings["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
     settings["rule_files"] = [str(ALERTS)]
     server = Prometheus(programs, settings)
@@ -141,7 +168,7 @@ def test_prometheus_scrapes_the_apps_as_the_manual_says_and_alerts(programs):
     eventually(lambda: called in apps('discovery_app_instances{state="serving"} == 1'), 30)
     for app in [called, "retired"]:
         node.cancel(app, "h1")
-    eventually(lambda: apps('ALERTS{alertname="DiscoveryAppDown"}') == {called}, 30)
+    eventually(lambda: apps('ALERTS{alertname="DiscoveryAppDown",env="dev"}') == {called}, 30)
     eventually(lambda: apps('ALERTS{alertname="DiscoveryAppEmpty"}') == {"retired"}, 30)
     panel = json.loads((ROOT / "config/monitoring/grafana.json").read_text())["panels"][0]
     assert apps(panel["targets"][0]["expr"].replace("$cluster", ".*")) == {called, "retired"}

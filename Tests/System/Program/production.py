@@ -62,6 +62,11 @@ def give_token(workstation):
     return re.search(r"shown only now:\n(\S+)", follow(workstation, "token"))[1]
 
 
+def rebuild_folder(workstation, machines):
+    workstation.run(f"export MACHINES='{' '.join(each.address for each in machines)}'\n")
+    return follow(workstation, "rebuild")
+
+
 def renew_certificates(workstation, machines):
     def certificates():
         return [machine.type("cat /etc/discovery/node.crt")[1] for machine in machines]

@@ -115,6 +115,7 @@ def test_it_says_what_it_wrote_and_a_second_run_changes_nothing():
         assert discovery(words) == "nothing has changed\n"
         assert files() == before
     said = discovery("init cluster --zone b=")
+    assert "the zone of client-b.env has no node" in said
     assert "::1 is no longer a node" in said and "need a copy: 127.0.0.1 127.0.0.2\n" in said
 
 
@@ -172,6 +173,10 @@ def test_bad_input_writes_nothing(words, cause):
     ("discovery.toml", '"prod"', '"uat"', "has the env uat"),
     ("discovery.toml", '":7172"', '":7443"', "two settings have that port"),
     ("discovery.toml", "token_file", "token", "into the file cluster.token"),
+    ("discovery.toml", "[tls]", '[tls]\nclient_ca = "{config}/clients.crt"', "no machine"),
+    ("discovery.toml", "[tls]", '[tls]\nnames = ["a,DNS:b"]', "host name"),
+    ("::1/ca.crt", "-----BEGIN", "mine\n-----BEGIN", "::1/ca.crt was edited"),
+    ("::1/cluster.token", "\n", "\n# mine\n", "::1/cluster.token was edited"),
     ("auth.toml", "operator = true", "operator = 1", "auth.toml"),
     ("ca.key", "BEGIN", "", "ca.key")])
 def test_a_mistake_in_the_source_changes_nothing(name, old, new, cause):
@@ -290,12 +295,94 @@ def test_an_own_ca_may_be_an_intermediate_and_its_key_may_stay_away(programs):
     assert "put ca.key beside ca.crt" in discovery("init cluster --renew", status=4)
 
 
+def sign(host, days, subject="Discovery node", names=""):
+    run(f"cd cluster; openssl req -x509 -key {host}/node.key -CA ca.crt -CAkey ca.key -days {days} "
+        f"-subj '/CN={subject}' -addext subjectAltName=IP:{host}{names} -out {host}/node.crt")
+
+
 def test_a_certificate_is_renewed_in_its_last_month():
     discovery(NEW)
-    run("cd cluster; for days in 29 31; do host=127.0.0.$((days / 31 + 1))\n"
-        "openssl req -x509 -key $host/node.key -CA ca.crt -CAkey ca.key -days $days -subj /CN=n "
-        "-addext subjectAltName=IP:$host -out $host/node.crt; done")
-    assert "need a copy: 127.0.0.1\n" in discovery("init cluster")
+    sign("127.0.0.1", 29)
+    sign("127.0.0.2", 31)
+    said = discovery("init cluster")
+    assert [host for host in HOSTS if f"{host}/: history node.crt" in said] == ["127.0.0.1"]
+
+
+def test_a_certificate_of_the_operator_is_replaced_only_on_request():
+    discovery(NEW)
+    sign("127.0.0.1", 29, "mine", ",DNS:lb.example")
+    own = files()["127.0.0.1/node.crt"]
+    assert "127.0.0.1/node.crt expires within 30 days" in discovery("init cluster")
+    assert files()["127.0.0.1/node.crt"] == own
+    assert "lack the name lb.example" in discovery("init cluster --renew")
+
+
+def test_further_names_are_in_every_certificate_and_in_no_configuration():
+    discovery(NEW)
+    edit("cluster/discovery.toml", "# names = [", 'names = ["10.0.0.5", ')
+    edit("cluster/discovery.toml", "[audit]", '[dns]\nlisten = ":8600"\n[audit]')
+    discovery("init cluster")
+    for host in HOSTS:
+        run("openssl verify -CAfile cluster/ca.crt -verify_hostname registry.example.com "
+            f"-verify_ip 10.0.0.5 cluster/{host}/node.crt")
+    settings = files()["127.0.0.2/discovery.toml"]
+    assert b"names" not in settings and b'dns.listen = "127.0.0.2:8600"' in settings
+    assert discovery("init cluster") == "nothing has changed\n"
+
+
+@pytest.mark.parametrize("damage, cause", [
+    ("printf %s \"$(cat ca.crt)\" >x; cat x ../other.crt >ca.crt", "two certificates on one line"),
+    ("head -c 300 ../other.crt >>ca.crt", "ca.crt has a damaged or incomplete certificate"),
+    ("echo text >ca.crt", "ca.crt has no certificate"),
+    ("openssl x509 -in ../ca.crt -outform der -out ca.crt", "openssl x509 -in ca.crt"),
+    ("openssl pkey -in ../ca.key -aes128 -passout pass:1234 -out ca.key", "ca.key must be"),
+    ("cp ../other.key ca.key", "ca.key belongs to no certificate"),
+    (": >operator.token", "operator.token is empty"),
+    (": >discovery.toml", "discovery.toml is empty"),
+    ("""echo '{"app_id": "a", "env": "prod", "clients": {"a": {"zones": {"b": {"weight": 1}}}}}' \\
+        >a.json""", "no machine would get the scheduler files")])
+def test_each_faulty_file_has_its_own_message(damage, cause):
+    make_ca("ca")
+    make_ca("other")
+    run(f"mkdir cluster; cp ca.* cluster; cd cluster; {damage}")
+    assert cause in discovery(NEW, status=4)
+
+
+@pytest.mark.parametrize("options, warning", [
+    ("-days 900", "strict clients"),
+    ("-days 30 -addext keyUsage=critical,keyCertSign", "a CA in ca.crt expires on 2")])
+def test_a_ca_that_fails_only_some_clients_or_later_gets_one_warning(options, warning):
+    run("mkdir cluster; openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=ca "
+        f"-keyout cluster/ca.key -out cluster/ca.crt {options}")
+    said = discovery(NEW)
+    assert said.count("warning") == 1 and warning in said
+
+
+def test_a_zone_is_read_as_people_type_it_and_keeps_its_comment():
+    discovery(NEW)
+    edit("cluster/discovery.toml", '["::1"]', '["::1"]  # rack 7')
+    discovery("init cluster --zone 'b=::1, n1.example.'")
+    assert b'b = ["::1", "n1.example"] # rack 7\n' in files()["discovery.toml"]
+
+
+def test_a_node_refuses_a_cluster_token_that_the_acl_file_knows():
+    discovery(NEW)
+    run("cp cluster/operator.token cluster/::1/cluster.token")
+    for command in ["check-config", "serve --config"]:
+        result = shell(f"timeout 10 discovery {command} cluster/::1/discovery.toml")
+        assert result.returncode not in (0, 124) and "also a token of [operator]" in result.stdout
+
+
+def test_nodes_name_only_open_ports_and_show_no_app_without_a_token(programs):
+    discovery(NEW)
+    port, _ = serve(programs, HOSTS)
+    client = Client(f"127.0.0.1:{port}", tls=ssl.create_default_context(cafile="cluster/ca.crt"))
+    nodes = client.json("GET", "/discovery/nodes")["data"]
+    assert [each["addr"] for each in nodes] == [f"{host}:{port}" for host in HOSTS[:2]]
+    own = client.json("GET", "/discovery/fetch?env=prod&appid=infra.discovery&status=1")["data"]
+    assert {each["addrs"][0].split(":")[0] for each in own["instances"]} == {"https"}
+    for route in ["fetch/all", "fetch?env=prod&appid=shop&status=1", "drains"]:
+        assert client.json("GET", f"/discovery/{route}")["code"] == -403
 
 
 def test_the_steps_of_a_rotation_keep_their_order_and_may_be_repeated():
@@ -304,6 +391,7 @@ def test_the_steps_of_a_rotation_keep_their_order_and_may_be_repeated():
 
     discovery(NEW)
     (old,) = tokens()
+    run("sed -i '1i # made in January' cluster/cluster.token")
     assert "--rotate-token use\n" in discovery("init cluster --rotate-token add")
     new = tokens()[1]
     assert "next step is --rotate-token use" in discovery("init cluster --rotate-token retire", 4)
@@ -311,6 +399,7 @@ def test_the_steps_of_a_rotation_keep_their_order_and_may_be_repeated():
         for _ in range(2):
             discovery(f"init cluster --rotate-token {step}")
             assert tokens() == expected
+    assert files()["cluster.token"].startswith(b"# made in January\n")
 
 
 @pytest.mark.parametrize("settings, cause", [

@@ -16,10 +16,11 @@ from pathlib import Path
 
 import pytest
 
-from harness import DISCOVERY, GATEWAY, ROOT, ZONE, Client, Host, Response, StandIn, eventually, ip
+from harness import (
+    DISCOVERY, GATEWAY, ROOT, ZONE, Client, Host, Refused, Response, StandIn, eventually, ip)
 from production import (
     ADDED, ADDRESSES, BLOCKS, DEAD, REPLACEMENT, Shell, change_ca, follow, give_token,
-    renew_certificates, rotate_token, settle)
+    rebuild_folder, renew_certificates, rotate_token, settle)
 
 UNIT = (ROOT / "config/debian/discovery.service").read_text()
 # A user namespace has only one group.
@@ -85,6 +86,8 @@ class Machine(Shell):
 class Site(StandIn):
     """The machines by their addresses, and their stand-in for systemd."""
 
+    trusted = "cluster/ca.crt"
+
     def __init__(self, programs, folder):
         super().__init__(self.systemd, GATEWAY)
         self.programs, self.folder, self.machines = programs, folder, {}
@@ -102,7 +105,7 @@ class Site(StandIn):
 
     def client(self, address, token):
         """Trusts the CA file as it is now."""
-        context = ssl.create_default_context(cafile=self.folder / "cluster/ca.crt")
+        context = ssl.create_default_context(cafile=self.folder / self.trusted)
         return Client(f"{address}:7443", tls=context, token=token, env="prod")
 
     def add(self, address):
@@ -180,7 +183,8 @@ def test_the_guide_leads_to_a_locked_down_cluster_whose_changes_fail_no_request(
         files = {each.name: each.stat() for each in (machine.root / "etc/discovery").iterdir()}
         assert {name: (each.st_gid, each.st_mode & 0o777) for name, each in files.items()} == {
             "node.key": (GROUP, 0o640), "cluster.token": (GROUP, 0o640), "ca.crt": (0, 0o644),
-            "node.crt": (0, 0o644), "auth.toml": (0, 0o644), "discovery.toml": (0, 0o644)}
+            "node.crt": (0, 0o644), "auth.toml": (0, 0o644), "discovery.toml": (0, 0o644),
+            "history": (0, 0o600)}
         assert '"started"' in (machine.root / "var/lib/discovery/audit.log").read_text()
         assert machine.type(f"curl -s http://{machine.address}:7171/discovery/nodes")[0] == 7
     assert (workstation.root / "var/lib/discovery/registry.db").stat().st_ino == stores[0]
@@ -189,13 +193,94 @@ def test_the_guide_leads_to_a_locked_down_cluster_whose_changes_fail_no_request(
     assert "-403" in workstation.type(f"DISCOVERY_TOKEN={team} {register} pay.api a")[1]
     status, printed = workstation.type(f"""
         printf '[registry]\\nlease_seconds = 120\\n' >>cluster/discovery.toml
-        discovery init cluster
         sh cluster/deploy.sh {ADDED}""")
     assert status == 0 and site.machines[ADDED].starts == 3, printed
 
 
+def writes(site, address, token):
+    try:
+        site.client(address, token).register("shop.probe", "h", "http://10.9.9.9:80")
+    except Refused as error:
+        assert "-403" in str(error)
+        return False
+    return True
+
+
+def revoke_and_deploy(site, workstation):
+    """Returns the token. The folder `old` is a copy from before the revocation."""
+    token = give_token(workstation)
+    for address in site.machines:
+        eventually(lambda: writes(site, address, token))
+    workstation.run("cp -a cluster old")
+    follow(workstation, "revoke")
+    for address in site.machines:
+        eventually(lambda: not writes(site, address, token))
+    return token
+
+
+def refusal(workstation, commands):
+    status, printed = workstation.type(commands)
+    assert status == 1 and ": installed" not in printed and "--force" in printed, printed
+    return printed
+
+
+@pytest.mark.long(60)
+def test_no_slip_with_the_folder_fails_a_request_or_revives_a_token(site):
+    machines = [site.add(address) for address in ADDRESSES[:2]]
+    workstation, hosts = machines[0], ",".join(ADDRESSES[:2])
+    create = f"--env prod --zone sh001={hosts}"
+    steady = workstation.run(f"""
+        for ca in root upper lower; do
+            openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc -days 900 -subj /CN=$ca \\
+                -addext keyUsage=critical,keyCertSign -keyout $ca.key -out $ca.crt $issuer
+            issuer="-CA $ca.crt -CAkey $ca.key"
+        done
+        mkdir cluster; cp lower.key cluster/ca.key; cat lower.crt upper.crt root.crt >cluster/ca.crt
+        discovery init cluster {create}
+        discovery token new steady --write 'prod/shop.*' --file cluster/auth.toml""").split()[-1]
+    site.trusted = "root.crt"
+    workstation.run("sh cluster/deploy.sh\n. cluster/operator.env\n")
+    settle(workstation, 2)
+    operator = (site.folder / "cluster/operator.token").read_text().strip()
+
+    with load(site, ADDRESSES[:2], steady):
+        follow(workstation, "name")
+        revoked = revoke_and_deploy(site, workstation)
+        history = workstation.run("cat cluster/history")
+        assert workstation.run("sh cluster/deploy.sh").count(": installed") == 2
+        assert workstation.run("cat cluster/history") == history
+        assert "newest copy" in refusal(workstation, "sh old/deploy.sh")
+        refusal(workstation, "discovery init old --renew; sh old/deploy.sh")
+        refusal(workstation, f"rm -r cluster; discovery init new {create}; sh new/deploy.sh")
+        assert "lost token" in rebuild_folder(workstation, machines)
+        settle(workstation, 2)
+
+    for machine in machines:
+        eventually(lambda: not writes(site, machine.address, operator))
+        assert not writes(site, machine.address, revoked) and machine.starts == 2
+    assert 'names = ["registry.example.com"]' in workstation.run("cat cluster/discovery.toml")
+    workstation.run(f"sh old/deploy.sh --force {ADDRESSES[1]}")
+    eventually(lambda: writes(site, ADDRESSES[1], revoked))
+
+
+@pytest.mark.release
+@pytest.mark.long(40)
+def test_a_cluster_from_the_last_release_takes_only_its_own_folder(site):
+    workstation = site.add(ADDRESSES[0])
+    create = f"--env prod --zone sh001={workstation.address}"
+    released = os.environ["DISCOVERY_RELEASED"]
+    workstation.run(f"{released} init cluster {create}; sh cluster/deploy.sh")
+    acls = workstation.run("cat cluster/auth.toml")
+    assert "another CA" in refusal(workstation, f"discovery init new {create}; sh new/deploy.sh")
+    workstation.run("discovery init cluster; sh cluster/deploy.sh")
+    assert workstation.run("cat cluster/auth.toml") == acls and workstation.starts == 2
+    assert site.client(workstation.address, None).instances("shop.cart") == {}
+    revoke_and_deploy(site, workstation)
+    refusal(workstation, "sh old/deploy.sh")
+
+
 @pytest.mark.parametrize(
-    "step, limit", [("create", 10 - len(ADDRESSES)), ("token", 4), ("add", 3), ("replace", 3),
+    "step, limit", [("create", 10 - len(ADDRESSES)), ("token", 3), ("add", 3), ("replace", 3),
                     ("renew", 4)])
 def test_a_step_takes_few_commands(step, limit):
     """The limits leave one command for the package on each new machine."""
