@@ -66,7 +66,7 @@ import Testing
 
     @Test func `every symbolic link leads to a file`() throws {
         let links = try SourceTree.symbolicLinks()
-        #expect(links.contains("Tests/Fuzz/TemplateSyntax.swift"))
+        #expect(links.contains("Tests/Fuzz/Template.swift"))
         #expect(links.filter { !SourceTree.exists($0) } == [])
     }
 

@@ -51,7 +51,7 @@ import Testing
             XDSMessages.request(
                 $0, ["a", "e/b?scheme=x", "*"], node: node, version: "9", error: "no")
         }
-        let response = Response(ResponseHead(resourcesOf: 7, digest: 1), SharedBody([UInt8]()))
+        let response = Response(ResponseHead(resourcesOf: 7, digest: 1), SharedBody([8, 1]))
         try fuzz(samples) { input in
             let stream = AggregatedStream(.init(context.node))
             do throws(Rejection) {

@@ -63,7 +63,7 @@ def give_token(workstation):
 
 
 def rebuild_folder(workstation, machines):
-    workstation.run(f"export MACHINES='{' '.join(each.address for each in machines)}'\n")
+    workstation.exports = f"MACHINES='{' '.join(each.address for each in machines)}'\n"
     return follow(workstation, "rebuild")
 
 

@@ -3,6 +3,7 @@ import hashlib
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import ssl
@@ -379,8 +380,8 @@ def test_nodes_name_only_open_ports_and_show_no_app_without_a_token(programs):
     client = Client(f"127.0.0.1:{port}", tls=ssl.create_default_context(cafile="cluster/ca.crt"))
     nodes = client.json("GET", "/discovery/nodes")["data"]
     assert [each["addr"] for each in nodes] == [f"{host}:{port}" for host in HOSTS[:2]]
-    own = client.json("GET", "/discovery/fetch?env=prod&appid=infra.discovery&status=1")["data"]
-    assert {each["addrs"][0].split(":")[0] for each in own["instances"]} == {"https"}
+    own = client.get("/discovery/fetch?env=prod&appid=infra.discovery&status=1")
+    assert set(re.findall(r'"addrs":\["(\w+)', own)) == {"https"}
     for route in ["fetch/all", "fetch?env=prod&appid=shop&status=1", "drains"]:
         assert client.json("GET", f"/discovery/{route}")["code"] == -403
 

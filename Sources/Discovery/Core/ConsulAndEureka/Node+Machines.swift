@@ -36,11 +36,12 @@ extension Node {
         }
     }
 
-    /// The maintenances and checks that an earlier machine has left at the address of a new service.
-    /// That machine has lost all its services since it wrote the record, and had none of this app.
+    /// The maintenances and checks that an earlier machine has left at the address of a new
+    /// service. That machine has lost all its services since it wrote the record, and had none of
+    /// this app.
     ///
-    /// Only the node that takes the registration asks this. A node that copies records may hold only
-    /// some of a machine's services.
+    /// Only the node that takes the registration asks this. A node that copies records may hold
+    /// only some of a machine's services.
     mutating func recordsLeftBehind(at registration: Registration, now: Instant) -> [InstanceKey] {
         let key = registration.key
         guard

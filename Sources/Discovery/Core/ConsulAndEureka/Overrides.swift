@@ -21,6 +21,17 @@ struct Overrides: Sendable {
         return ActionLog(instance.actions, versions)
     }
 
+    /// An instance's own report of a failure is ignored while an operator's override holds. It
+    /// would take the place of that override, and end with the next eviction.
+    static func ignore(_ change: SetRequest.Change, of instance: Instance) -> Bool {
+        guard change.isOwnReport, case .merged(let entries) = change.metadata else { return false }
+        let isFailure = entries.contains {
+            OperatorActions.Kind($0) == .override && !$0.value.isEmpty
+                && !$0.value.elementsEqual("UP".utf8)
+        }
+        return isFailure && instance.content.hasOperatorOverride
+    }
+
     /// No action is later than the `latest` version of its instance.
     mutating func restamp(
         _ slot: Slot, atMost latest: RecordVersion, _ corrected: (RecordVersion) -> RecordVersion

@@ -1,8 +1,8 @@
 /// A query that turns the names of a foreign protocol into a key. It changes no record, and
 /// never waits.
 package enum Lookup: Sendable {
-    /// The first of these apps that has instances, in this spelling or else in another case. All are
-    /// of one env, whose case counts unless `foldsEnv`.
+    /// The first of these apps that has instances, in this spelling or else in another case. All
+    /// are of one env, whose case counts unless `foldsEnv`.
     case app([AppKey], foldsEnv: Bool = false)
     /// The same for one app, with its instances.
     case instances(of: AppKey)

@@ -62,9 +62,7 @@ extension Node {
             }
             let old = registry[slot]
             if change.basis ?? old.version != old.version { return .refused(.changedMeanwhile) }
-            // An own report of a failure is ignored while an operator's override holds. It would
-            // take the place of that override, and end with the next eviction.
-            if change.isOwnFailureReport, old.content.hasOperatorOverride { continue }
+            if Overrides.ignore(change, of: old) { continue }
             // A new version needs a new digest, which is computed from all bytes.
             cost += old.content.packed.count
             if change.metadata != .unchanged {
@@ -186,15 +184,6 @@ extension SetRequest.Metadata {
 }
 
 extension SetRequest.Change {
-    /// Whether an instance reports of itself that it takes no traffic.
-    fileprivate var isOwnFailureReport: Bool {
-        guard isOwnReport, case .merged(let entries) = metadata else { return false }
-        return entries.contains {
-            OperatorActions.Kind($0) == .override && !$0.value.isEmpty
-                && !$0.value.elementsEqual("UP".utf8)
-        }
-    }
-
     fileprivate var hostname: String {
         String(decoding: key.packed[key.hostname.range], as: UTF8.self)
     }

@@ -50,8 +50,8 @@ extension CatalogView {
 }
 
 extension AppKey {
-    /// The packed key with the ASCII letters of its env and appid in lower case; nil if they have no
-    /// capital.
+    /// The packed key with the ASCII letters of its env and appid in lower case; nil if they have
+    /// no capital.
     var folded: [UInt8]? {
         var folded = packed
         for index in env.range.lowerBound..<appid.range.upperBound

@@ -136,8 +136,8 @@ struct Watches {
         if polls.isWatched(app) { restarts.add(app, at: now) }
     }
 
-    /// Wakes the polls that a restart wakes. The second wake-up is for a reader that has just got its
-    /// response, and has not asked again yet.
+    /// Wakes the polls that a restart wakes. The second wake-up is for a reader that has just got
+    /// its response, and has not asked again yet.
     mutating func noteNewAddresses(in app: AppIndex, _ registry: inout Registry, at now: Instant) {
         registry.dropViews(app)
         registry.noteRestart(in: app)

@@ -22,7 +22,7 @@ import Testing
     /// Defect: the queue kept its capacity, uncounted.
     @Test func `the queue shrinks when a slow client unsubscribes`() throws {
         let stream = AggregatedStream(defaults)
-        let response = Response(ResponseHead(resourcesOf: 7, digest: 1), SharedBody([UInt8]()))
+        let response = Response(ResponseHead(resourcesOf: 7, digest: 1), SharedBody([8, 1]))
         for each in try ask(stream, (0..<2_000).map { "app.\($0)" }) {
             _ = stream.take(response, for: each.name)
         }

@@ -9,8 +9,8 @@ struct MirrorOptions: ParsableArguments {
     @Option(
         "name",
         """
-        Name of the source. A mirror with this flag takes over all copies under the name, whichever \
-        URL they are from. Default: Consul's data centre, or eureka.
+        Name of the source. A mirror with this flag takes over all copies under the name, \
+        whichever URL they are from. Default: Consul's data centre, or eureka.
         """)
     var name: String?
 
