@@ -76,8 +76,10 @@ extension API.Problem {
 
     /// Empty if all nodes have seen the problem, or only the node that it is about.
     private func witnesses(among nodeCount: Int) -> String {
-        let isPlain = seenBy.count == nodeCount || seenBy.allSatisfy(isAbout)
-        return isPlain ? "" : " (seen by \(seenBy.joined(separator: ", ")))"
+        // After a partition has outlasted a lease, each side counts only its own nodes.
+        let isOfAll = seenBy.count == nodeCount && kind != Problem.Kind.peerUnreachable.rawValue
+        return isOfAll || seenBy.allSatisfy(isAbout)
+            ? "" : " (seen by \(seenBy.joined(separator: ", ")))"
     }
 
     /// In the order of the groups' first items.
