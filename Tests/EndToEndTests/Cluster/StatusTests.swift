@@ -56,7 +56,7 @@ extension SideBySideTests {
             let bad = try Command.run(["status", "--json"], node)
             let problems = try JSON(Array(bad.output.utf8))["problems"].list
             let lost = try #require(problems.first { try $0["kind"].string == "peer_unreachable" })
-            #expect(try bad.code == 1 && problems.count == 2 && lost["seen_by"].list.count == 2)
+            #expect(try bad.code == 1 && problems.count == 1 && lost["seen_by"].list.count == 2)
             #expect(eventually(within: 30) { node.child.errors.text.contains("problem: node2") })
             try group.start(1)
             #expect(eventually(within: 30) { node.child.errors.text.contains("problem has ended") })
@@ -70,7 +70,11 @@ extension SideBySideTests {
             try folder.write("node1", GuardedNode.table("shop", token: "new"))
             for node in group.nodes { #expect(try node.comesToHave("settings_differ acls")) }
             let status = try Command.run(["status"], group[0])
-            #expect(status.code == 1 && status.lines.count { $0.contains("different ACLs") } == 1)
+            #expect(
+                status.code == 1
+                    && status.lines.count { $0.contains("node1 differs from node2 in the ACLs") }
+                        == 1
+            )
             let saved = "\u{FEFF}# Rotated.\n" + GuardedNode.table("shop", token: "new")
             try folder.write("node2", saved.replacing("\n", with: "\r\n"))
             for node in group.nodes { #expect(try node.comesToHaveNoProblem()) }

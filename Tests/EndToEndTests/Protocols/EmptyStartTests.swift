@@ -84,7 +84,7 @@ extension SideBySideTests {
             #expect(try node.metric("discovery_protected", ["state": "empty_start"]) == 1)
             #expect(try node.adminPage("/readyz").status == 200)
             let status = try node.get("/discovery/status").text.lowercased()
-            #expect(status.contains("registering again, such as demo.app"))
+            #expect(status.contains("registering again, such as dev/demo.app"))
         }
 
         /// Defect: one renewal of an unknown instance turned -404 into -500 for all native clients.

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from harness import DISCOVERY, Client, Host, Refused, eventually, free_address, free_port, get
+from harness import (
+    DISCOVERY, GATEWAY, Client, Host, Refused, eventually, free_address, free_port, get)
 
 SOURCE = ["discovery.toml", "auth.toml", "ca.crt", "ca.key", "cluster.token", "operator.token"]
 NEW = "init cluster --env prod --zone a=127.0.0.1,127.0.0.2 --zone b=::1"
@@ -27,6 +28,18 @@ int renameat(int from_folder, const char *from, int to_folder, const char *to) {
     static int count;
     if (count++ == atoi(getenv("RENAMES"))) raise(SIGKILL);
     return renameat2(from_folder, from, to_folder, to, 0);
+}
+"""
+# Imitates a kernel without IPv6.
+NO_IPV6 = """
+#include <errno.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int socket(int family, int type, int protocol) {
+    if (family != AF_INET6) return syscall(SYS_socket, family, type, protocol);
+    errno = EAFNOSUPPORT;
+    return -1;
 }
 """
 JAVA = """
@@ -283,6 +296,37 @@ def test_machines_that_take_their_own_names_for_loopback_form_a_cluster(programs
     for name, host in hosts.items():
         host.start(DISCOVERY, "serve", "--config", tmp_path / f"cluster/{name}/discovery.toml")
     settle(2, prefix=" ".join(Host(programs).entry))
+
+
+@pytest.mark.parametrize("setup", [
+    "export LD_PRELOAD=$PWD/no-ipv6.so", "echo 1 >/proc/sys/net/ipv6/bindv6only"])
+def test_a_node_with_a_name_serves_ipv4_on_every_machine(programs, dns, setup):
+    Path("no-ipv6.c").write_text(NO_IPV6)
+    run("cc -shared -fPIC -o no-ipv6.so no-ipv6.c")
+    host = Host(programs)
+    dns.names = {"n1.example.com": [host.address]}
+    discovery("init cluster --env prod --zone a=n1.example.com")
+    host.start("sh", "-ec", f"cd {Path.cwd()}; {setup}\n"
+               f"exec {DISCOVERY} serve --config cluster/n1.example.com/discovery.toml")
+    settle(1, prefix=" ".join(Host(programs).entry))
+
+
+def test_a_node_whose_name_is_loopback_says_that_no_seed_can_reach_it(programs):
+    host = Host(programs, {"hosts": "127.0.1.1 n1.example.com\n"})
+    host.start(DISCOVERY, "serve", "--zone", "a", "--env", "prod", "--store", "none", "--listen",
+               "n1.example.com:7171", "--node", f"{GATEWAY}:9",
+               stderr=Path("log").open("w"))
+    eventually(lambda: "is the loopback address 127.0.1.1" in Path("log").read_text(), 60)
+
+
+def test_a_reload_tells_the_peers_only_the_settings_in_effect(programs):
+    discovery("init cluster --env prod --zone a=127.0.0.1,127.0.0.2")
+    _, admin = serve(programs, HOSTS[:2])
+    edit("cluster/127.0.0.2/discovery.toml", "admin.auth = true", "admin.auth = false")
+    edit("cluster/127.0.0.2/discovery.toml", "audit.log", "other.log")
+    said = run(f". cluster/operator.env; discovery reload --admin https://127.0.0.2:{admin}")
+    assert said == "in effect now: audit.file\nin effect after a restart: admin.auth\n"
+    assert "no problems" in run(". cluster/operator.env; discovery status")
 
 
 def test_an_own_ca_may_be_an_intermediate_and_its_key_may_stay_away(programs):

@@ -66,17 +66,18 @@ struct NodeServices: Sendable {
     /// Puts the settings into effect that can change while the node runs. `keys` have changed.
     /// Throws, and changes nothing, if a file that these settings name cannot be used.
     /// Returns warnings about files that are wrong, but would not stop a start.
-    func apply(_ configuration: Configuration, changed keys: Set<String>)
+    func apply(
+        _ configuration: Configuration, changed keys: Set<String>,
+        certificates: FileReading<NodeTLS>?
+    )
         throws(ConfigurationProblems) -> [String]
     {
         func hasChanged(_ table: String) -> Bool { keys.contains { $0.hasPrefix(table) } }
-        // Rights and certificates are read even if they stay as they are: the next start needs
-        // them.
+        // The rights are read even if they stay as they are: the next start needs them.
         let rules = try Rights.read(configuration.auth, replacing: rights.rules)
         try rules.value.principals?.requireUnknown(
             clusterTokens: try configuration.admission.readTokens())
         let admission = try PeerGuard.read(configuration.admission, known: peers.status.value.known)
-        let certificates = try NodeTLS.read(configuration.tls, atStart: !hasChanged("tls."))
         // The last step that can fail, and the first that changes something.
         if hasChanged("audit.") { try audit.move(to: configuration.auditFile) }
 

@@ -87,7 +87,11 @@ final class SettingsReloader: Sendable {
             let reason = "the new settings fit only together with those that need a restart"
             throw ConfigurationProblems(all: [.refused("\(reason): restart the node")] + error.all)
         }
-        let warnings = try services.apply(inEffect.configuration, changed: taken)
+        // Also certificates that wait for a restart must be usable.
+        let certificates = try NodeTLS.read(
+            loaded.configuration.tls, atStart: !taken.contains { $0.hasPrefix("tls.") })
+        let warnings = try services.apply(
+            inEffect.configuration, changed: taken, certificates: certificates)
         state.inEffect = inEffect
         for key in taken { state.values[key] = new[key] }
         if loaded.isTrial { return ["this is a trial node, which has no configuration file"] }
