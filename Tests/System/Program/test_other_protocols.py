@@ -76,13 +76,26 @@ def test_eureka_tells_namesakes_apart_by_their_zones(node):
     client.follows({"web-0": "10.0.0.2"})
 
 
-def test_an_id_that_a_client_of_eureka_has_given_stays(node):
-    node.add_eureka(eureka_instance("SHOP", "web-0", "10.0.0.1", 80))
+@pytest.mark.parametrize("order", [1, -1], ids=["Eureka first", "native first"])
+def test_an_id_that_a_client_of_eureka_has_given_stays(node, order):
+    first, second = [
+        lambda: node.add_eureka(eureka_instance("SHOP", "web-0", "10.0.0.1", 80)),
+        lambda: node.register("shop", "web-0", "http://10.0.0.2:80", "b")][::order]
+    first()
     client = EurekaClient(node)
-    node.register("shop", "web-0", "http://10.0.0.2:80", "b")
+    second()
     client.follows({"web-0": "10.0.0.1", "web-0@b": "10.0.0.2"})
-    node.cancel("shop", "web-0")
+    node.call("DELETE", "/eureka/apps/SHOP/web-0")
     client.follows({"web-0": "10.0.0.2"})
+
+
+def test_a_maintenance_outlasts_a_reboot_after_which_the_app_has_capitals(node):
+    node.add_service(Name="shop", Port=1)
+    node.call("PUT", "/v1/agent/maintenance?enable=true")
+    node.call("PUT", "/v1/agent/service/deregister/shop")
+    node.add_service(Name="SHOP", Port=1)
+    assert len(node.json("GET", "/v1/health/service/SHOP")) == 1
+    assert node.json("GET", "/v1/health/service/SHOP?passing") == []
 
 
 def test_dns_finds_an_env_with_capitals_only_by_its_name(programs):

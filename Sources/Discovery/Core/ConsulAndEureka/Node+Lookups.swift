@@ -38,7 +38,15 @@ extension Node {
             result.app = registry.spelling(of: key) { $0.isInEnv(of: key) && admits($0) }
             result.instances = result.app.flatMap { held($0)?.instances } ?? []
         case .host(let app, let hostname, let zone, let isExact):
-            slots = registry.slots(of: hostname, in: app)
+            // An ID that a client of Eureka has given is listed without a zone, so it comes first.
+            slots = registry.slots(of: hostname, in: app) {
+                $0.content.value(for: Instance.eurekaKey) != nil
+            }
+            if slots.isEmpty {
+                // A registration does not replace another protocol's instance in another zone.
+                let own = isExact ? absentKeys(of: hostname, in: app, preferring: zone).first : nil
+                slots = registry.slots(of: hostname, in: app) { !isExact || $0.key == own }
+            }
             if slots.isEmpty, !isExact { slots = instances(withOtherName: hostname, in: app) }
             if slots.isEmpty, isForRenewal,
                 let key = InstanceKey(app, zone: Array(settings.zone.utf8), hostname: hostname)

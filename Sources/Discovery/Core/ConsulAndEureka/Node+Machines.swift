@@ -126,7 +126,11 @@ extension Instance {
     /// For a machine record: the key that says when its machine last lost a service of the app. The
     /// record's own app stands for any app. Stores hold this key, so it must never change.
     fileprivate func loss(of app: AppKey) -> InstanceKey? {
-        guard let host = ExternalIDs(content)?.machine else { return nil }
+        // Consul's API takes all spellings for one service.
+        let appid = app.packed.copy(app.appid).lowercased
+        guard let host = ExternalIDs(content)?.machine,
+            let app = AppKey(env: app.packed.copy(app.env), appid: appid)
+        else { return nil }
         let zone = "discovery.left/".utf8 + key.packed.copy(key.zone)
         return InstanceKey(app, zone: zone, hostname: Array(host))
     }

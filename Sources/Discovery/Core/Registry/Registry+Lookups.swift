@@ -1,11 +1,13 @@
 /// Finds instances by names that have no zone.
 extension Registry {
     /// The instance with this hostname, in whatever zone.
-    func slots(of hostname: [UInt8], in key: AppKey) -> [Slot] {
+    func slots(
+        of hostname: [UInt8], in key: AppKey, where admits: (Instance) -> Bool = { _ in true }
+    ) -> [Slot] {
         let keys = groups(of: key).compactMap {
             InstanceKey(key, zone: $0.name, hostname: hostname)
         }
-        return slots.newest(of: keys.compactMap { find($0) })
+        return slots.newest(of: keys.compactMap { find($0) }.filter { admits(self[$0]) })
     }
 
     /// The instances of an app, by zone.
