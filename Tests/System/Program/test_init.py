@@ -201,7 +201,8 @@ def test_a_mistake_in_the_source_changes_nothing(name, old, new, cause):
     assert files() == before
 
 
-@pytest.mark.parametrize("damage", ["rm auth.toml", ": >auth.toml", "rm ca.*", "rm cluster.token"])
+@pytest.mark.parametrize("damage", [
+    "rm auth.toml", ": >auth.toml", "rm ca.*", "rm cluster.token", "rm history"])
 def test_a_lost_secret_or_acl_file_is_not_made_anew(damage):
     discovery(NEW)
     run(f"cd cluster; {damage}")
@@ -319,14 +320,45 @@ def test_a_node_whose_name_is_loopback_says_that_no_seed_can_reach_it(programs):
     eventually(lambda: "is the loopback address 127.0.1.1" in Path("log").read_text(), 60)
 
 
-def test_a_reload_tells_the_peers_only_the_settings_in_effect(programs):
+@pytest.mark.long(30)
+def test_a_reload_hides_no_difference_that_waits_for_a_restart(programs):
     discovery("init cluster --env prod --zone a=127.0.0.1,127.0.0.2")
-    _, admin = serve(programs, HOSTS[:2])
-    edit("cluster/127.0.0.2/discovery.toml", "admin.auth = true", "admin.auth = false")
-    edit("cluster/127.0.0.2/discovery.toml", "audit.log", "other.log")
-    said = run(f". cluster/operator.env; discovery reload --admin https://127.0.0.2:{admin}")
-    assert said == "in effect now: audit.file\nin effect after a restart: admin.auth\n"
-    assert "no problems" in run(". cluster/operator.env; discovery status")
+    file, status = "cluster/127.0.0.2/discovery.toml", ". cluster/operator.env; discovery status"
+    edit(file, "admin.auth = true", "admin.auth = false")
+    for host in HOSTS[:2]:
+        programs.start(DISCOVERY, "serve", "--config", f"cluster/{host}/discovery.toml")
+    lax = Client("127.0.0.2:7443", tls=ssl.create_default_context(cafile="cluster/ca.crt"))
+    eventually(lambda: "settings_differ" in lax.get("/discovery/status"), 90)
+    edit(file, "admin.auth = false", "admin.auth = true")
+    said = run(". cluster/operator.env; discovery reload --admin https://127.0.0.2:7172")
+    assert said == "in effect after a restart: admin.auth\n"
+    own = lax.json("GET", "/discovery/status")["data"]["problems"]
+    assert "settings_differ" in [each["kind"] for each in own]
+    assert "admin.auth" in shell(status).stdout
+
+
+def test_a_rebuild_does_not_choose_between_two_copies():
+    discovery(NEW)
+    run("cp -a cluster fork; mkdir new")
+    for name in ["cluster", "fork"]:
+        discovery(f"token new {name}-team --write prod/a --file {name}/auth.toml")
+        discovery(f"init {name}")
+    run("cp -a cluster/127.0.0.? fork/::1 new")
+    assert "different copies of the folder" in discovery("init new --rebuild", status=4)
+    run("rm new/::1/auth.toml; discovery init new --rebuild")
+    assert "[cluster-team]" in Path("new/::1/auth.toml").read_text()
+
+
+def test_secrets_that_a_copy_has_opened_are_closed_again():
+    discovery(NEW)
+    run("chmod -R a+rX cluster; discovery init cluster")
+    for name in ["ca.key", "operator.env", "::1/node.key", "::1/cluster.token"]:
+        assert Path("cluster", name).stat().st_mode & 0o077 == 0
+
+
+def test_deploy_calls_no_machine_after_a_wrong_argument():
+    discovery(NEW)
+    assert "--force is no machine" in run("sh cluster/deploy.sh 127.0.0.1 --force", status=64)
 
 
 def test_an_own_ca_may_be_an_intermediate_and_its_key_may_stay_away(programs):
@@ -349,6 +381,9 @@ def test_a_certificate_is_renewed_in_its_last_month():
     discovery(NEW)
     sign("127.0.0.1", 29)
     sign("127.0.0.2", 31)
+    run("mv cluster/ca.key .")
+    assert "certificates expire within 30 days" in discovery("init cluster")
+    run("mv ca.key cluster")
     said = discovery("init cluster")
     assert [host for host in HOSTS if f"{host}/: history node.crt" in said] == ["127.0.0.1"]
 

@@ -81,6 +81,11 @@ struct Authority {
             if key == nil ? Set(old.names).isSuperset(of: names) : isCurrent,
                 fault(of: present, key: nodeKey, for: host, trustingOnly: key) == nil
             {
+                if Self.endsSoon(present) {
+                    warnings.append(
+                        "certificates expire within 30 days: put ca.key beside ca.crt, or change "
+                            + "the CA")
+                }
                 return try chain(of: present)
             }
         }
@@ -134,8 +139,8 @@ struct Authority {
         let host = names[0]
         guard let key else {
             throw ConfigurationProblems(
-                "\(host) needs a certificate: put ca.key beside ca.crt, or change the CA if that "
-                    + "key is lost")
+                "\(host) needs a certificate: put ca.key beside ca.crt. If that key is lost, "
+                    + "leave the machine out of --zone until you have changed the CA")
         }
         let list = names.map { "\(IPAddress($0) == nil ? "DNS" : "IP"):\($0)" }
         let made = try unsafe Self.take(

@@ -118,6 +118,11 @@ struct ClusterFiles {
         [ "$1" != --force ] || { force=$1; shift; }
         [ $# -gt 0 ] || set -- \#(nodes.map(\.host).joined(separator: " "))
         for machine; do
+            [ -f "./$machine/install.sh" ] && continue
+            echo "$machine is no machine of this folder: give [--force] [MACHINE...]" >&2
+            exit 64
+        done
+        for machine; do
             tar -C "./$machine" --exclude state -c . | ssh -- "$machine" 'folder=$(mktemp -d) &&
                 trap "rm -r $folder" EXIT && tar -C $folder -x &&
                 sudo sh $folder/install.sh '"$force"
@@ -141,7 +146,7 @@ struct ClusterFiles {
         discovery check-config discovery.toml >/dev/null
         to=/etc/discovery
         refuse() {
-            echo "$@" "To replace this machine's files all the same, give --force." >&2
+            echo "$@" "To replace this machine's files all the same: deploy.sh --force MACHINE" >&2
             exit 1
         }
         certificates() { tr -d ' \r\n' <"$1" | grep -o 'BEGINCERTIFICATE-----[^-]*'; }

@@ -32,6 +32,7 @@ package struct ClusterFolder {
         try ClusterFolder(path, request).draft.whileLocked { () throws(ConfigurationProblems) in
             let folder = try ClusterFolder(path, request)
             try folder.draft.write()
+            folder.draft.protectSecrets()
             return folder
         }
     }
@@ -152,10 +153,11 @@ package struct ClusterFolder {
         return (nodes, try source.names())
     }
 
-    /// A new secret or an empty ACL file would lock the running cluster's nodes and teams out.
+    /// A new secret or an empty ACL file or history would lock the running cluster's nodes and
+    /// teams out.
     private func requireSources() throws(ConfigurationProblems) {
         let machines = hosts + draft.machines
-        for name in ["ca.crt", "cluster.token", "auth.toml"] {
+        for name in ["ca.crt", "cluster.token", "auth.toml", FolderHistory.name] {
             guard try draft.text(of: name)?.allSatisfy(\.isWhitespace) ?? true,
                 let machine = machines.first(where: { draft.exists("\($0)/\(name)") })
             else { continue }

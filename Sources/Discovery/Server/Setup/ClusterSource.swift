@@ -66,7 +66,12 @@ struct ClusterSource {
     /// The further names of every certificate.
     func names() throws(ConfigurationProblems) -> [String] {
         let entry = file.entries.first { $0.path.lowercased() == Self.namesKey }
-        return try entry.map(Self.hosts)?.map(Zone.host) ?? []
+        let given = try entry.map(Self.hosts) ?? []
+        do {
+            return try given.map(Zone.host)
+        } catch {
+            throw ConfigurationProblems("\(file.path): \(Self.namesKey): \(error)")
+        }
     }
 
     private static func hosts(in entry: SettingEntry) throws(ConfigurationProblems) -> [String] {

@@ -8,13 +8,25 @@ extension FolderDraft {
         if exists("discovery.toml") {
             throw ConfigurationProblems("\(path) still has its discovery.toml: leave out --rebuild")
         }
-        let histories = try machines.map { machine throws(ConfigurationProblems) in
+        let histories = try machines.filter { exists("\($0)/auth.toml") }.map {
+            machine throws(ConfigurationProblems) in
             (machine, FolderHistory(try text(of: "\(machine)/\(FolderHistory.name)")))
         }
         guard let (machine, history) = histories.max(by: { $0.1.lines.count < $1.1.lines.count })
         else {
             throw ConfigurationProblems(
                 "\(path) has no machine's files: copy /etc/discovery of each to \(path)/ADDRESS")
+        }
+        for (other, its) in histories {
+            // Machines with files of 2.0 have no history.
+            let isAncestor =
+                try its.lines.last.map(history.lines.contains)
+                ?? (!history.lines.isEmpty
+                    || file("auth.toml", of: other) == file("auth.toml", of: machine))
+            if isAncestor { continue }
+            throw ConfigurationProblems(
+                "\(machine) and \(other) have files from different copies of the folder: compare "
+                    + "their auth.toml in \(path), and delete the wrong one")
         }
         let names = Authority.describe(try file("node.crt", of: machine))?.names ?? []
         let own = try ConfigurationFile(path: "\(path)/\(machine)/discovery.toml")

@@ -128,6 +128,17 @@ struct FolderDraft {
         }
     }
 
+    /// A checkout from a repository has lost the modes, so that everybody may read it.
+    func protectSecrets() {
+        let secrets = ["ca.key", "cluster.token", "operator.token", "operator.env"]
+        for name in secrets + machines.flatMap({ ["\($0)/node.key", "\($0)/cluster.token"] }) {
+            var status = stat()
+            guard unsafe stat("\(path)/\(name)", &status) == 0, status.st_mode & S_IROTH != 0
+            else { continue }
+            unsafe chmod("\(path)/\(name)", Access.owner.rawValue)
+        }
+    }
+
     private static func make(_ folder: String) throws(ConfigurationProblems) {
         do {
             try StateHome.make(folder)

@@ -88,8 +88,8 @@ package struct Problem: Equatable, Sendable {
         /// - Forbids a restart: except for a scheduler file
         /// - Remedy: Correct the file. The log has the error.
         case fileIgnored = "file_ignored"
-        /// Nodes differ in their ACLs, scheduler files, security settings or keys of
-        /// `[registry]`.
+        /// For 10 s, nodes have differed in their ACLs, scheduler files, security settings or keys
+        /// of `[registry]`.
         /// - Severity: critical for ACLs, otherwise warning
         /// - Remedy: Give all nodes the same files.
         case settingsDiffer = "settings_differ"
@@ -137,12 +137,12 @@ package struct Problem: Equatable, Sendable {
         case maintenanceInherited = "maintenance_inherited"
 
         /// How long the cause has to last before it is listed. A link is unsteady for 20 s after
-        /// every restart, one late response makes a clock look slow, a burst loses packets, and
-        /// new instances may fail until their first check.
+        /// every restart, one late response makes a clock look slow, a burst loses packets, a
+        /// change reaches the nodes one by one, and new instances may fail until their first check.
         package var grace: TimeSpan {
             switch self {
             case .peerUnsteady: 30 * TimeSpan.second
-            case .wrongClock, .packetLoss, .appDegraded: 10 * TimeSpan.second
+            case .wrongClock, .packetLoss, .settingsDiffer, .appDegraded: 10 * TimeSpan.second
             default: .zero
             }
         }
