@@ -17,12 +17,12 @@ extension FolderDraft {
             throw ConfigurationProblems(
                 "\(path) has no machine's files: copy /etc/discovery of each to \(path)/ADDRESS")
         }
+        let newest = try file("auth.toml", of: machine)
         for (other, its) in histories {
+            let isSame = try file("auth.toml", of: other) == newest
             // Machines with files of 2.0 have no history.
             let isAncestor =
-                try its.lines.last.map(history.lines.contains)
-                ?? (!history.lines.isEmpty
-                    || file("auth.toml", of: other) == file("auth.toml", of: machine))
+                its.lines.last.map(history.lines.contains) ?? (isSame || !history.lines.isEmpty)
             if isAncestor { continue }
             throw ConfigurationProblems(
                 "\(machine) and \(other) have files from different copies of the folder: compare "
@@ -31,7 +31,7 @@ extension FolderDraft {
         let names = Authority.describe(try file("node.crt", of: machine))?.names ?? []
         let own = try ConfigurationFile(path: "\(path)/\(machine)/discovery.toml")
         let source = ClusterSource.text(behind: own, names: names)
-        let body = try file("auth.toml", of: machine).drop { $0 != "\n" }.dropFirst()
+        let body = newest.drop { $0 != "\n" }.dropFirst()
         var acls = try ACLFile(path: "\(path)/auth.toml", text: String(body))
         var revoked: [String] = []
         if acls.principals.named("operator")?.tokens.isEmpty == false {
