@@ -28,7 +28,7 @@ class Machines:
         self.put(RETIRED, "service/deregister/retired")
         self.register(RETIRED, "heir", "heir.invalid")
         self.put(STRANGER, "service/maintenance/heir?enable=true")
-        self.register(VACATED, "mover")
+        self.register(VACATED, "relocated")
 
     def heir_kept_out(self) -> list[str]:
         return unlike("heir", ["heir.invalid"])
@@ -38,9 +38,9 @@ class Machines:
 
     def mover_left_behind(self) -> list[str]:
         """A round lasts for the minute that the other app has to be newer by."""
-        self.register(NEW_HOME, "mover")
+        self.register(NEW_HOME, "relocated")
         self.register(VACATED, "taker")
-        return unlike("mover", [ip_of(NEW_HOME)])
+        return unlike("relocated", [ip_of(NEW_HOME)])
 
 
 def unlike(app: str, hosts: list[str]) -> list[str]:
