@@ -39,7 +39,7 @@ class Machines:
     def mover_left_behind(self) -> list[str]:
         """A round lasts for the minute that the other app has to be newer by."""
         self.register(NEW_HOME, "relocated")
-        self.register(VACATED, "taker")
+        self.register(VACATED, "newcomer")
         return unlike("relocated", [ip_of(NEW_HOME)])
 
 
