@@ -224,10 +224,13 @@ extension SmokeTests {
                 try ["instanceId", "hostName", "actionType"].map { try each[$0].string }.joined(
                     separator: " ")
             }
-            #expect(
-                try changes == ["a host ADDED", "c 10.0.0.1 MODIFIED", "b host DELETED"]
-                    && delta["application"].list.count == 1)
-            #expect(try delta["apps__hashcode"].string == "OUT_OF_SERVICE_1_UP_1_")
+            // A native instance may have had the hostname in either zone, and so an ID with it.
+            let expected = [
+                "a host ADDED", "c 10.0.0.1 MODIFIED", "a@sh002 10.0.0.1 MODIFIED",
+                "a@sh001 a@sh001 DELETED", "b host DELETED",
+            ]
+            #expect(try changes == expected && delta["application"].list.count == 1)
+            #expect(try delta["apps__hashcode"].string == "OUT_OF_SERVICE_2_UP_1_")
             #expect(try delta["versions__delta"].string != before)
         }
 
