@@ -19,7 +19,11 @@ extension SideBySideTests {
             try group.kill(1)
             let bad = try check(group[0])
             #expect(bad.code == 1)
-            #expect(bad.text.contains("\(group.seats[1].address)) does not answer"), "\(bad.text)")
+            // The command says so itself until a peer has noticed.
+            let causes = ["does not answer", "is unreachable"].filter {
+                bad.text.contains("\(group.seats[1].address)) \($0)")
+            }
+            #expect(causes.count == 1, "\(bad.text)")
         }
 
         @Test(arguments: ["sh001", "sh002"])

@@ -82,7 +82,12 @@ final class SettingsReloader: Sendable {
         try refuseLockout(by: loaded.configuration, after: old)
         let inEffect: Configuration.Loaded
         do {
-            inEffect = try loaded.taking(over: state.inEffect, where: isTaken)
+            // The port of a protocol that is turned off stays open, but serves nothing.
+            inEffect = try loaded.taking(over: state.inEffect) { key in
+                isTaken(key)
+                    || key.hasSuffix(".listen")
+                        && new[key.replacing(".listen", with: ".enabled")] == "false"
+            }
         } catch {
             let reason = "the new settings fit only together with those that need a restart"
             throw ConfigurationProblems(all: [.refused("\(reason): restart the node")] + error.all)
