@@ -93,7 +93,7 @@ def test_the_file_has_the_release_and_the_routes_of_the_code(api):
     assert api.file["info"]["version"] == version
     api.schema.validate()
     source = (ROOT / "Sources/Discovery/Wire/NativeAPI/Requests/Route.swift").read_text()
-    routes = set(re.findall(r'case \.\w+: "(\S+)"', source)) - {"exchange"}
+    routes = set(re.findall(r'case \.\w+: \(\.\w+, "(\S+)"', source)) - {"exchange"}
     assert set(api.file["paths"]) == {f"/discovery/{route}" for route in routes}
 
 
