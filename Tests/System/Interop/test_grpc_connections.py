@@ -67,9 +67,9 @@ def test_more_than_1024_calls_may_be_under_way(node):
 
 def test_an_evacuation_leaves_a_caller_the_only_instance_that_it_can_use(node, programs):
     add(node, "a", start_server(programs, "a")[1])
-    add(node, "b", "localhost:1", "sh002")
+    add(node, "b", "none.invalid:1", "sh002")
     report = node.run("evacuate", "--zone", "sh001", "--for", "1m", "--reason", "test")
-    assert "dev/demo.hello has no instance with an IP address in sh002" in report
+    assert "1 instance out" in report
     assert start_caller(programs, node)(10) == {"a": 10}
 
 

@@ -134,8 +134,8 @@ struct Diagnosis {
         if peer.entry.isRefusing {
             let refusing = Problem(
                 .peerRefusing, name, .critical, blocksRestart: true,
-                "\(name) refuses every message of a peer",
-                remedy: "make that peer its seed, or compare cluster.token, env and release")
+                "\(name) refuses every message of \(own)",
+                remedy: "make the refused node its seed, or compare cluster.token, env and release")
             return found + [refusing]
         }
         guard let link = peer.link else { return found }
