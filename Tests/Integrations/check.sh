@@ -25,7 +25,7 @@ outline() {
     check "$@" "${strict[@]}" -Xfrontend -experimental-skip-all-function-bodies
 }
 
-for folder in Model Text ClientRules; do
+for folder in Model JSONAndForms ClientRules; do
     outline Discovery$folder Sources/Discovery/$folder/**/*.swift
 done
 check DiscoveryClient "${strict[@]}" Sources/Discovery/Client/**/*.swift
